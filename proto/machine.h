@@ -18,6 +18,7 @@ Swarm__V1__Machine *machine_unpack(const uint8_t *bytes, size_t len);
 bool machine_equal(const Swarm__V1__Machine *a, const Swarm__V1__Machine *b);
 /** machine_duplicate_error() - the error for a machine that is refused in favour of @first.
  * @manager: the refused machine has a manager's state. Return: SW_E_PERMISSION. */
-int machine_duplicate_error(const Swarm__V1__Machine *first, bool manager, struct sw_err *err);
+[[nodiscard]] int machine_duplicate_error(const Swarm__V1__Machine *first, bool manager,
+                                          struct sw_err *err);
 
 #endif

@@ -30,15 +30,15 @@ extern ProtobufCAllocator pb_allocator;
  * Return: 0; SW_E_PROTOCOL when the bytes are no such message, exceed that limit, or memory
  * runs out.
  */
-int pb_unpack(const ProtobufCMessageDescriptor *desc, const void *data, size_t len, void *out,
-              struct sw_err *err);
+[[nodiscard]] int pb_unpack(const ProtobufCMessageDescriptor *desc, const void *data, size_t len,
+                            void *out, struct sw_err *err);
 /** pb_unpack_exact() - like pb_unpack(), but report an allocation failure as -ENOMEM. Use it where
  * malformed input is skipped and running out of memory must not be. It is exempt from the
  * decoding limit. */
-int pb_unpack_exact(const ProtobufCMessageDescriptor *desc, const void *data, size_t len, void *out,
-                    struct sw_err *err);
+[[nodiscard]] int pb_unpack_exact(const ProtobufCMessageDescriptor *desc, const void *data,
+                                  size_t len, void *out, struct sw_err *err);
 /** pb_pack() - append the encoding to @out. Return: 0 or -ENOMEM. */
-int pb_pack(const void *msg, struct sw_buf *out);
+[[nodiscard]] int pb_pack(const void *msg, struct sw_buf *out);
 /** pb_clone() - deep copy, release with pb_free(). */
 void *pb_clone(const void *msg);
 /** pb_equal() - same type and same encoding; NULL equals only NULL. */

@@ -98,7 +98,7 @@ struct agent_api {
  *
  * Return: 0; -ENOMEM.
  */
-int agent_api_init(struct agent_api *a, struct sw_err *err);
+[[nodiscard]] int agent_api_init(struct agent_api *a, struct sw_err *err);
 /** agent_api_fini() - also accepts an @a that is zeroed or whose agent_api_init() failed. */
 void agent_api_fini(struct agent_api *a);
 
@@ -109,7 +109,7 @@ void agent_api_on_task_stream(struct sw_rpc_stream *stream, void *arg);
 struct socket_holder;
 /** agent_api_listen() - listen on the Unix socket @path, which root and @group may use (NULL or "":
  * only root). Return: 0; < 0, also if a group other than AGENT_API_GROUP does not exist. */
-int agent_api_listen(struct http_server *s, struct socket_holder *holder, const char *path,
-                     const char *group, struct sw_err *err);
+[[nodiscard]] int agent_api_listen(struct http_server *s, struct socket_holder *holder,
+                                   const char *path, const char *group, struct sw_err *err);
 
 #endif

@@ -93,9 +93,10 @@ void api_reply_sized(struct http_request *req, const struct agent_api *a, json_t
 /** api_anonymous_volumes_each() - visit the anonymous volumes until @visit returns false. @volume
  * is as in GET /volumes and @user is the ID of a container that mounts it; both are borrowed for
  * the call. Return: 0; -ENOMEM, before the first visit. */
-int api_anonymous_volumes_each(const struct agent_api *a,
-                               bool (*visit)(void *arg, const json_t *volume, const char *user),
-                               void *arg, struct sw_err *err);
+[[nodiscard]] int api_anonymous_volumes_each(const struct agent_api *a,
+                                             bool (*visit)(void *arg, const json_t *volume,
+                                                           const char *user),
+                                             void *arg, struct sw_err *err);
 
 struct api_event_source {
     struct uv_loop_s *loop;
@@ -115,8 +116,8 @@ void api_container_event(const struct agent_api *a, const char *id, const char *
 
 /** api_terminal_size() - parse the query parameters h and w of a resize request. Return: 0;
  * SW_E_INVALID. */
-int api_terminal_size(const struct http_request *req, unsigned *rows, unsigned *cols,
-                      struct sw_err *err);
+[[nodiscard]] int api_terminal_size(const struct http_request *req, unsigned *rows, unsigned *cols,
+                                    struct sw_err *err);
 
 /* ---- exec.c: the table of exec instances ---- */
 
@@ -144,8 +145,8 @@ struct api_import_query {
 };
 /** api_import_query_read() - set the name and the changes in @what from the parameters of an import
  * or a commit. @what then borrows from @q and @req. */
-int api_import_query_read(struct api_import_query *q, const struct http_request *req,
-                          struct image_import *what, struct sw_err *err);
+[[nodiscard]] int api_import_query_read(struct api_import_query *q, const struct http_request *req,
+                                        struct image_import *what, struct sw_err *err);
 
 /**
  * api_image_tagged() - record that a user has assigned the image name @name on this node, even if
@@ -198,8 +199,8 @@ bool container_view_standalone(const struct agent_api *n, const char *id,
 typedef bool api_summary_visit(void *arg, json_t *summary);
 /** api_container_each() - visit the containers, newest first. Stopped containers are included only
  * with @all; no other filter is applied. Return: 0; -ENOMEM, possibly after some visits. */
-int api_container_each(const struct agent_api *a, bool all, api_summary_visit *visit, void *arg,
-                       struct sw_err *err);
+[[nodiscard]] int api_container_each(const struct agent_api *a, bool all, api_summary_visit *visit,
+                                     void *arg, struct sw_err *err);
 /** api_container_list() - Return: a new array of the same summaries; NULL if out of memory. */
 json_t *api_container_list(const struct agent_api *a, bool all);
 
@@ -207,8 +208,8 @@ json_t *api_container_list(const struct agent_api *a, bool all);
 
 /** api_container_inspect() - @name: ID, unique ID prefix or name. Return: 0 and a new object;
  * SW_E_NOT_FOUND; SW_E_INVALID for an ambiguous prefix; -ENOMEM. */
-int api_container_inspect(const struct agent_api *a, const char *name, json_t **out,
-                          struct sw_err *err);
+[[nodiscard]] int api_container_inspect(const struct agent_api *a, const char *name, json_t **out,
+                                        struct sw_err *err);
 struct container_ref { /* the result of api_container_find() */
     char id[CONTAINER_ID_CHARS + 1];
     char name[300];
@@ -219,8 +220,8 @@ struct container_ref { /* the result of api_container_find() */
     bool standalone; /* false: it belongs to a task */
 };
 /** api_container_find() - look up a container. @name and errors: see api_container_inspect(). */
-int api_container_find(const struct agent_api *n, const char *name, struct container_ref *out,
-                       struct sw_err *err);
+[[nodiscard]] int api_container_find(const struct agent_api *n, const char *name,
+                                     struct container_ref *out, struct sw_err *err);
 
 /** api_standalone_find() - the same for a standalone container. Return: NULL with @err, which is
  * SW_E_CONFLICT for the container of a task. */
@@ -235,8 +236,9 @@ void network_link_remove(struct http_request *req, const struct agent_api *n, co
 
 /** api_build_cache_list() - list the build cache as in GET /system/df. @done: called once, later; it owns
  * @list. Return: 0; < 0: @done is not called. */
-int api_build_cache_list(const struct agent_api *a, void (*done)(void *arg, json_t *list),
-                         void *arg, struct sw_err *err);
+[[nodiscard]] int api_build_cache_list(const struct agent_api *a,
+                                       void (*done)(void *arg, json_t *list), void *arg,
+                                       struct sw_err *err);
 
 /* ---- overlay.c ---- */
 

@@ -74,7 +74,8 @@ struct build_record {
 typedef void build_records(void *arg, const struct build_record *v, size_t n);
 
 /** builds_usage() - list the build cache. Return: 0, and @done runs later; -EAGAIN. */
-int builds_usage(struct builds *all, build_records *done, void *arg, struct sw_err *err);
+[[nodiscard]] int builds_usage(struct builds *all, build_records *done, void *arg,
+                               struct sw_err *err);
 
 struct build_prune {
     /** spare() - return true to keep an entry. It is called for unused entries, least recently used
@@ -91,7 +92,8 @@ struct build_prune {
 };
 /** builds_prune() - remove cache entries. @what is copied.
  * Return: 0, and done() runs later; -EAGAIN. */
-int builds_prune(struct builds *all, const struct build_prune *what, struct sw_err *err);
+[[nodiscard]] int builds_prune(struct builds *all, const struct build_prune *what,
+                               struct sw_err *err);
 
 /** builds_use() - whether a build or a hold is using the files of the image @id. */
 bool builds_use(const struct builds *all, const char *id);
@@ -214,8 +216,8 @@ struct build_events {
 
 /** build_start() - @out is valid until done() or build_cancel(). @events must be static.
  * Return: 0; SW_E_INVALID or SW_E_UNSUPPORTED if an option is rejected; -errno. */
-int build_start(struct build **out, struct builds *all, const struct build_options *o,
-                const struct build_events *events, void *arg, struct sw_err *err);
+[[nodiscard]] int build_start(struct build **out, struct builds *all, const struct build_options *o,
+                              const struct build_events *events, void *arg, struct sw_err *err);
 
 #define BUILD_CONTEXT_HIGH ((size_t)512 << 10)
 /** build_context() - supply the next part of the context tarball (copied).

@@ -13,8 +13,9 @@ struct file_stream; /* opaque */
 /** file_stream_start() - read the file @name in @dir. @events is copied; only data() and done() are
  * used, and the stream is freed before done().
  * Return: 0; -errno. */
-int file_stream_start(struct file_stream **out, uv_loop_t *loop, int dir, const char *name,
-                      const struct copy_events *events, struct sw_err *err);
+[[nodiscard]] int file_stream_start(struct file_stream **out, uv_loop_t *loop, int dir,
+                                    const char *name, const struct copy_events *events,
+                                    struct sw_err *err);
 void file_stream_resume(struct file_stream *p); /* required after each data() */
 void file_stream_cancel(struct file_stream *p);
 

@@ -174,7 +174,7 @@ struct build {
 
 /* build.c */
 /** build_begin_context() - start extracting the tarball that build_context() supplies. */
-int build_begin_context(struct build *b, struct sw_err *err);
+[[nodiscard]] int build_begin_context(struct build *b, struct sw_err *err);
 /** builds_remove_dir() - remove @dir in the background. @dir is owned. */
 void builds_remove_dir(const struct builds *all, char *dir);
 /** build_fail() - free the build and report @err. @code is the failed command's exit code, or 0. */
@@ -187,9 +187,9 @@ bool build_waited(struct build *b);
 
 /* plan.c */
 /** build_plan() - parse the Dockerfile and set up the stages. Return: 0; BUILD_WAIT; < 0. */
-int build_plan(struct build *b, struct sw_err *err);
+[[nodiscard]] int build_plan(struct build *b, struct sw_err *err);
 /** build_add_stage() - schedule a stage that turned out to be needed. Return: BUILD_WAIT; < 0. */
-int build_add_stage(struct build *b, size_t stage, struct sw_err *err);
+[[nodiscard]] int build_add_stage(struct build *b, size_t stage, struct sw_err *err);
 
 /* args.c: the build arguments that configure the builder itself */
 /** build_arg() - the value of the build argument @name (borrowed), or NULL. */
@@ -200,7 +200,7 @@ bool build_arg_is_true(const struct build *b, const char *name);
 bool build_arg_is_proxy(const char *pair);
 /** build_apply_args() - apply SOURCE_DATE_EPOCH and BUILDKIT_*, once the stages are planned.
  * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED. */
-int build_apply_args(struct build *b, struct sw_err *err);
+[[nodiscard]] int build_apply_args(struct build *b, struct sw_err *err);
 /** build_warn_unused_args() - report the arguments that no ARG declares, as the classic builder
  * does. */
 void build_warn_unused_args(const struct build *b);
@@ -211,7 +211,7 @@ bool cache_from_may_have(const struct stage_work *w);
 /** cache_from_take() - complete the current step with a layer of one of the images. @created_by is
  * the text of its history entry.
  * Return: BUILD_LATER; BUILD_WAIT; BUILD_MISS; < 0. */
-int cache_from_take(struct stage_work *w, const char *created_by, struct sw_err *err);
+[[nodiscard]] int cache_from_take(struct stage_work *w, const char *created_by, struct sw_err *err);
 
 /* timestamps.c */
 /** timestamps_are_clamped() - whether the layers of this stage get SOURCE_DATE_EPOCH as their
@@ -233,18 +233,18 @@ struct build_layer {
 };
 /** build_commit() - commit the stage's current configuration and @layer to the store.
  * Return: 0, and @done runs later with the stage as @arg; < 0. */
-int build_commit(struct stage_work *w, const struct build_layer *layer,
-                 void (*done)(void *arg, const char *image, const struct sw_err *err),
-                 struct sw_err *err);
+[[nodiscard]] int build_commit(struct stage_work *w, const struct build_layer *layer,
+                               void (*done)(void *arg, const char *image, const struct sw_err *err),
+                               struct sw_err *err);
 /** build_finish() - the target stage is complete: schedule the commit and tagging of its image.
  * Return: 0; SW_E_INVALID. */
-int build_finish(struct stage_work *w, struct sw_err *err);
+[[nodiscard]] int build_finish(struct stage_work *w, struct sw_err *err);
 
 /* squash.c */
 /** squash_done() - @upper is the merged layer; borrowed. */
 typedef void squash_done(struct stage_work *w, const char *upper, const struct sw_err *err);
 /** squash_start() - merge the stage's own layers. Return: BUILD_LATER; < 0. */
-int squash_start(struct stage_work *w, squash_done *done, struct sw_err *err);
+[[nodiscard]] int squash_start(struct stage_work *w, squash_done *done, struct sw_err *err);
 
 /* report.c: step events */
 /** build_report_global_args() - report each ARG before the first FROM as a step. */
@@ -279,71 +279,76 @@ bool build_may_run(const struct builds *all);
  *
  * Return: 0; BUILD_WAIT; < 0 if the front end reported an error.
  */
-int build_need(struct build *b, enum build_ask_kind kind, const char *name,
-               const struct sw_strs *paths, const struct question **out, struct sw_err *err);
+[[nodiscard]] int build_need(struct build *b, enum build_ask_kind kind, const char *name,
+                             const struct sw_strs *paths, const struct question **out,
+                             struct sw_err *err);
 void questions_fini(struct build *b);
 
 /* origin.c */
 /** origins_begin() - list the inputs of the current step. */
 void origins_begin(struct stage_work *w);
 /** origins_find() - make those inputs available. Return: 0; BUILD_WAIT; BUILD_LATER; < 0. */
-int origins_find(struct stage_work *w, struct sw_err *err);
+[[nodiscard]] int origins_find(struct stage_work *w, struct sw_err *err);
 /** origin_of() - look up an input by its --from value; NULL means the build context. */
 const struct origin *origin_of(const struct stage_work *w, const char *name);
 void origins_fini(struct stage_work *w);
 
 /* remote.c: ADD from a URL, and remote contexts */
 /** remotes_find() - download the current step's remote sources. Return: 0; BUILD_WAIT; < 0. */
-int remotes_find(struct stage_work *w, struct sw_err *err);
+[[nodiscard]] int remotes_find(struct stage_work *w, struct sw_err *err);
 /** remotes_add() - fill @out for copy_step_options.remotes. */
 void remotes_add(const struct stage_work *w, struct sw_strs *out);
 void remotes_fini(struct build *b);
 /** remote_context() - download the context if it is remote. Return: 0; BUILD_WAIT; < 0. */
-int remote_context(struct build *b, struct sw_err *err);
+[[nodiscard]] int remote_context(struct build *b, struct sw_err *err);
 
 /* steps.c */
-int step_begin_stage(struct stage_work *w, struct sw_err *err); /* the first next() */
-int step_next(struct stage_work *w, struct sw_err *err);        /* the next instruction */
+[[nodiscard]] int step_begin_stage(struct stage_work *w, struct sw_err *err); /* the first next() */
+[[nodiscard]] int step_next(struct stage_work *w, struct sw_err *err); /* the next instruction */
 /** step_end_metadata() - complete a metadata instruction that has added no layer. A next(). */
-int step_end_metadata(struct stage_work *w, struct sw_err *err);
+[[nodiscard]] int step_end_metadata(struct stage_work *w, struct sw_err *err);
 /** step_is_metadata() - true for every instruction but ADD, COPY and RUN. */
 bool step_is_metadata(const struct stage_work *w);
 /** step_complete() - complete the current step with @state, and continue the stage from @image. */
-int step_complete(struct stage_work *w, const char *image, enum build_step_state state,
-                  struct sw_err *err);
+[[nodiscard]] int step_complete(struct stage_work *w, const char *image,
+                                enum build_step_state state, struct sw_err *err);
 /** step_complete_and_resume() - step_complete() followed by stage_resume(), for use in a
  * callback. */
 void step_complete_and_resume(struct stage_work *w, const char *image, enum build_step_state state);
 /** step_add_layer_history() - record in the history that the current step adds a layer.
  * @created_by is not used for a metadata instruction, which already has its entry.
  * Return: 0; SW_E_INVALID. */
-int step_add_layer_history(struct stage_work *w, const char *created_by, struct sw_err *err);
+[[nodiscard]] int step_add_layer_history(struct stage_work *w, const char *created_by,
+                                         struct sw_err *err);
 /** build_add_history() - append a history entry. @files: the step creates a layer. */
-int build_add_history(struct stage_work *w, const char *created_by, bool files, struct sw_err *err);
+[[nodiscard]] int build_add_history(struct stage_work *w, const char *created_by, bool files,
+                                    struct sw_err *err);
 /** build_variables() - append the stage's variables as "NAME=value". A later entry overrides an
  * earlier one. */
 void build_variables(const struct stage_work *w, struct sw_strs *out);
 
 /* base.c: FROM */
 /** base_begin() - execute FROM. Return: 0; BUILD_WAIT; BUILD_LATER; < 0. */
-int base_begin(struct stage_work *w, struct sw_err *err);
+[[nodiscard]] int base_begin(struct stage_work *w, struct sw_err *err);
 /** build_find_image() - resolve @name to an image ID. The image is pulled if it is missing, if it
  * is not for @platform, or if @newest is set. With a NULL @platform any local image will do.
  * Return: as base_begin(). */
-int build_find_image(struct stage_work *w, const char *name, const struct platform *platform,
-                     bool newest, char id[IMAGE_DIGEST_LEN + 1], struct sw_err *err);
+[[nodiscard]] int build_find_image(struct stage_work *w, const char *name,
+                                   const struct platform *platform, bool newest,
+                                   char id[IMAGE_DIGEST_LEN + 1], struct sw_err *err);
 /** build_asked_platform() - the target platform if the client specified one, otherwise NULL. */
 const struct platform *build_asked_platform(const struct build *b);
 /** build_set_platform() - write @p into the configuration document @image.
  * Return: 0; SW_E_INVALID. */
-int build_set_platform(json_t *image, const struct platform *p);
+[[nodiscard]] int build_set_platform(json_t *image, const struct platform *p);
 /** build_layers() - the array of diff IDs in the configuration document @image; borrowed. */
 json_t *build_layers(const json_t *image);
 /** stage_config() - the string @key of the stage's "config" object (borrowed), or "". */
 const char *stage_config(const struct stage_work *w, const char *key);
 /** build_document() - load an image's configuration as the start of a new one. Release @out with
  * json_decref(). */
-int build_document(const struct builds *all, const char *id, json_t **out, struct sw_err *err);
+[[nodiscard]] int build_document(const struct builds *all, const char *id, json_t **out,
+                                 struct sw_err *err);
 void stage_work_fini(struct stage_work *w);
 
 /** build_cached_image() - the cached image for the current key; NULL if there is none or caching is
@@ -352,18 +357,19 @@ const struct image *build_cached_image(const struct stage_work *w);
 
 /* files.c: ADD, COPY and RUN; for any other instruction, creation of the working directory.
  * Return: 0 if the step is done; BUILD_WAIT; BUILD_LATER; < 0. */
-int files_begin(struct stage_work *w, struct sw_err *err);
+[[nodiscard]] int files_begin(struct stage_work *w, struct sw_err *err);
 void files_cancel(struct stage_work *w);
 
 /* run_spec.c: RUN */
 /** run_command() - set w->command and add it to the cache key. Return: 0; < 0. */
-int run_command(struct stage_work *w, struct sw_err *err);
+[[nodiscard]] int run_command(struct stage_work *w, struct sw_err *err);
 /** run_command_text() - the command's arguments joined by spaces.
  * Return: a string for sw_free(). */
 char *run_command_text(const struct stage_work *w);
 /** run_spec() - build the container configuration and fill w->files. Release @out with pb_free().
  * Return: 0; BUILD_WAIT; < 0. */
-int run_spec(struct stage_work *w, Swarm__V1__ContainerConfig **out, struct sw_err *err);
+[[nodiscard]] int run_spec(struct stage_work *w, Swarm__V1__ContainerConfig **out,
+                           struct sw_err *err);
 
 /* caches.c */
 enum cache_sharing { CACHE_SHARED, CACHE_PRIVATE, CACHE_LOCKED };
@@ -377,7 +383,8 @@ enum cache_sharing { CACHE_SHARED, CACHE_PRIVATE, CACHE_LOCKED };
  * Return: 0; BUILD_WAIT if it is locked, after which the caller must call caches_release() and
  * retry.
  */
-int cache_take(struct stage_work *w, const char *id, enum cache_sharing how, char **path);
+[[nodiscard]] int cache_take(struct stage_work *w, const char *id, enum cache_sharing how,
+                             char **path);
 void caches_release(struct stage_work *w);
 /** cache_is_taken() - whether a command is using the directory @name in builds.caches. */
 bool cache_is_taken(const struct builds *all, const char *name);
@@ -404,15 +411,15 @@ struct uses {
     size_t n, cap;
 };
 /** journal_add() - append @v. Return: 0; -errno. */
-int journal_add(const char *path, const struct uses *v, struct sw_err *err);
+[[nodiscard]] int journal_add(const char *path, const struct uses *v, struct sw_err *err);
 /** journal_read() - read the journal, with one entry per key. @out must be zeroed, and needs
  * uses_fini() even after a failure. @len is set to the file's size.
  * Return: 0; -errno. */
-int journal_read(const char *path, struct uses *out, size_t *len, struct sw_err *err);
+[[nodiscard]] int journal_read(const char *path, struct uses *out, size_t *len, struct sw_err *err);
 /** journal_write() - replace the journal with @v. Return: 0; -errno. */
-int journal_write(const char *path, const struct uses *v, struct sw_err *err);
+[[nodiscard]] int journal_write(const char *path, const struct uses *v, struct sw_err *err);
 /** uses_add() - append a deep copy of @one. Return: 0; -ENOMEM. */
-int uses_add(struct uses *u, const struct use *one);
+[[nodiscard]] int uses_add(struct uses *u, const struct use *one);
 void uses_fini(struct uses *u);
 
 /* cache_key.c */
@@ -423,11 +430,11 @@ void cache_key_add(char key[BUILD_KEY_CHARS + 1], const char *what);
 /** run_mounts_sources() - append the paths that the command bind-mounts from @from to @out. @from
  * is "" for the build context.
  * Return: 0; < 0. */
-int run_mounts_sources(const struct stage_work *w, const char *from, struct sw_strs *out,
-                       struct sw_err *err);
+[[nodiscard]] int run_mounts_sources(const struct stage_work *w, const char *from,
+                                     struct sw_strs *out, struct sw_err *err);
 /** run_mounts() - add the step's mounts to @c and to w->files.
  * Return: 0; BUILD_WAIT, after which it is called again from the start; < 0. */
-int run_mounts(struct stage_work *w, Swarm__V1__ContainerSpec *c, struct sw_err *err);
+[[nodiscard]] int run_mounts(struct stage_work *w, Swarm__V1__ContainerSpec *c, struct sw_err *err);
 /** run_mounts_keep_stubs() - whether the mount points stay in the layer, as in Docker 20.10. */
 bool run_mounts_keep_stubs(const struct build *b);
 /** run_mounts_tidy() - remove the empty mount points from the layer @upper. */

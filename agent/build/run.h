@@ -24,7 +24,8 @@ struct run_files { /* {0} is empty */
 };
 
 /** run_files_add() - @file: copied. Return: 0; -ENOMEM. */
-int run_files_add(struct run_files *f, const struct container_file *file, struct sw_err *err);
+[[nodiscard]] int run_files_add(struct run_files *f, const struct container_file *file,
+                                struct sw_err *err);
 void run_files_fini(struct run_files *f); /* wipes their content */
 
 struct run_events {

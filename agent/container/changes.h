@@ -24,13 +24,13 @@ struct changes { /* sorted by path */
 
 /** changes_find() - @out: release with changes_fini(). @lower: the image's layers, lowest first,
  * NULL-terminated. @upper: the writable layer, which need not exist yet. Return: 0; -errno. */
-int changes_find(struct changes *out, const char *const *lower, const char *upper,
-                 struct sw_err *err);
+[[nodiscard]] int changes_find(struct changes *out, const char *const *lower, const char *upper,
+                               struct sw_err *err);
 void changes_fini(struct changes *c);
 
 /** changes_opaque() - list the opaque directories of @upper in the format of UNPACK_DIFF. Return: a
  * memfd, which the caller closes; SW_E_CONFLICT if @upper cannot be packed because it refers to
  * lower layers (rootfs_features.h); -errno. */
-int changes_opaque(int upper, struct sw_err *err);
+[[nodiscard]] int changes_opaque(int upper, struct sw_err *err);
 
 #endif

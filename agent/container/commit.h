@@ -23,13 +23,13 @@ struct commit_events {
 
 /** commit_start() - @out: valid until done() or commit_cancel(). @loop, @images: borrowed until
  * then. @events: copied. Return: as image_import(). */
-int commit_start(struct commit **out, struct uv_loop_s *loop, struct image_store *images,
-                 const struct image_import *what, const struct commit_events *events,
-                 struct sw_err *err);
+[[nodiscard]] int commit_start(struct commit **out, struct uv_loop_s *loop,
+                               struct image_store *images, const struct image_import *what,
+                               const struct commit_events *events, struct sw_err *err);
 /** commit_layer() - supply the layer; must follow commit_start() unless what->no_layer is set.
  * @upper: copied; an overlayfs upper directory that must not change until packed(). Return: 0; <
  * 0, after which the caller calls commit_cancel(). */
-int commit_layer(struct commit *k, const char *upper, struct sw_err *err);
+[[nodiscard]] int commit_layer(struct commit *k, const char *upper, struct sw_err *err);
 void commit_cancel(struct commit *k); /* frees it; no callback follows */
 
 #endif

@@ -45,8 +45,8 @@ struct copy_events {
 };
 
 /** copy_start() - @out: valid until done() or copy_cancel(). @events: copied. Return: 0, -errno. */
-int copy_start(struct copy **out, const struct copy_options *o, const struct copy_events *events,
-               struct sw_err *err);
+[[nodiscard]] int copy_start(struct copy **out, const struct copy_options *o,
+                             const struct copy_events *events, struct sw_err *err);
 /** copy_write() - send the next part of the archive. @p: copied. Return: the number of bytes
  * queued. */
 size_t copy_write(struct copy *c, const void *p, size_t len);

@@ -87,7 +87,8 @@ struct ctr_table_options {
 
 /** ctr_table_new() - open the database and load the container records. No sandbox is contacted yet.
  * @out: returned; release with ctr_table_free(). Return: 0; SW_E_CORRUPT; -errno. */
-int ctr_table_new(struct ctr_table **out, const struct ctr_table_options *o, struct sw_err *err);
+[[nodiscard]] int ctr_table_new(struct ctr_table **out, const struct ctr_table_options *o,
+                                struct sw_err *err);
 /** ctr_table_free() - release the memory. The containers keep running, and pending operations are
  * not answered. */
 void ctr_table_free(struct ctr_table *table);
@@ -112,7 +113,7 @@ struct sqlite3 *ctr_table_db(const struct ctr_table *table);
  *
  * Return: 0; SW_E_INTERNAL.
  */
-int ctr_table_flush(struct ctr_table *table, int64_t since_ns, struct sw_err *err);
+[[nodiscard]] int ctr_table_flush(struct ctr_table *table, int64_t since_ns, struct sw_err *err);
 
 /** ctr_table_link_target() - resolve @path, such as "web/db" for the link "db" of the container
  * "web" on the default bridge. Return: the ID of the linked container, borrowed; or NULL. */
@@ -121,8 +122,8 @@ const char *ctr_table_link_target(const struct ctr_table *table, const char *pat
 const char *ctr_table_log_driver(const struct ctr_table *table);
 /** ctr_table_check_log() - fill in the node's default log driver in @spec and validate the result.
  * Return: 0; SW_E_INVALID with dockerd's message. */
-int ctr_table_check_log(const struct ctr_table *table, Swarm__V1__ContainerConfig *spec,
-                        struct sw_err *err);
+[[nodiscard]] int ctr_table_check_log(const struct ctr_table *table,
+                                      Swarm__V1__ContainerConfig *spec, struct sw_err *err);
 
 struct ctr_probe_counts { /* health probes that have ended since swarmd started */
     uint64_t all, failed;
@@ -247,7 +248,7 @@ void ctr_remove(struct ctr *ctr);
 /** ctr_keep_volumes() - move the anonymous volumes out of the bundle, so that they survive the
  * ctr_remove() that follows. Synchronous. @own: false keeps only those inherited from other
  * containers. Return: 0; -errno if a volume would be lost. */
-int ctr_keep_volumes(const struct ctr *ctr, bool own, struct sw_err *err);
+[[nodiscard]] int ctr_keep_volumes(const struct ctr *ctr, bool own, struct sw_err *err);
 /** ctr_mount_by_name() - the next sandbox gets the named volume @name in place of the anonymous one at @target.
  * Containers that share that one do so too. The strings are copied. */
 void ctr_mount_by_name(struct ctr *ctr, const char *target, const char *name);
@@ -258,7 +259,7 @@ void ctr_disable_restart(struct ctr *ctr);
 /** ctr_update_config() - replace and save the configuration. A new name and restart policy take
  * effect at once, the rest at the next start. @spec: owned, also on failure. Return: 0; < 0 if it
  * cannot be saved, in which case nothing has changed. */
-int ctr_update_config(struct ctr *ctr, Swarm__V1__ContainerConfig *spec);
+[[nodiscard]] int ctr_update_config(struct ctr *ctr, Swarm__V1__ContainerConfig *spec);
 struct ctr_network { /* borrowed */
     const char *name, *id, *driver;
     size_t shadowed_len; /* only longer prefixes of @id match; this one is another network's name */
@@ -364,9 +365,10 @@ struct ctr_root {
  * started while its files are open. */
 struct ctr_files;
 /** ctr_files_find_servers() - volume_servers_find() for the volumes that ctr_files_new() mounts for @path. */
-int ctr_files_find_servers(struct servers **out, const struct ctr *ctr, const char *path,
-                           void (*done)(void *arg, const struct sw_err *err), void *arg,
-                           struct sw_err *err);
+[[nodiscard]] int ctr_files_find_servers(struct servers **out, const struct ctr *ctr,
+                                         const char *path,
+                                         void (*done)(void *arg, const struct sw_err *err),
+                                         void *arg, struct sw_err *err);
 /**
  * ctr_files_new() - prepare the access
  * @out:     returned; release with ctr_files_free()
@@ -376,16 +378,18 @@ int ctr_files_find_servers(struct servers **out, const struct ctr *ctr, const ch
  *
  * Return: 0; SW_E_NOT_FOUND if the image has been removed; -errno.
  */
-int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, const char *path,
-                  const struct servers *servers, struct sw_err *err);
+[[nodiscard]] int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, const char *path,
+                                const struct servers *servers, struct sw_err *err);
 /** ctr_files_allow_writes() - let @f write to the root of @ctr even if that is read-only, unless
  * @ctr is running. Call it right after ctr_files_new(). Return: 0; -errno. */
-int ctr_files_allow_writes(struct ctr_files *f, const struct ctr *ctr, struct sw_err *err);
+[[nodiscard]] int ctr_files_allow_writes(struct ctr_files *f, const struct ctr *ctr,
+                                         struct sw_err *err);
 /** ctr_files_open() - open the root directory, once. Call it on a thread other than the loop's,
  * because a mounted file server may hang. @into: the path, without "..", of the directory that will be
  * written to, or NULL; if it is in a volume's subpath that is missing, that is created.
  * Return: 0; -errno. */
-int ctr_files_open(struct ctr_files *f, const char *into, struct ctr_root *out, struct sw_err *err);
+[[nodiscard]] int ctr_files_open(struct ctr_files *f, const char *into, struct ctr_root *out,
+                                 struct sw_err *err);
 /** ctr_files_lack_volume() - true if, because of symbolic links, a copy of the entry @name of @dir may
  * need a volume that was not mounted for the path of ctr_files_new(). Never true if that path was "/".
  * @root: from ctr_files_open(), on whose thread this is called. */
@@ -399,16 +403,18 @@ struct sw_buf;
  *
  * Return: 0; SW_E_CONFLICT.
  */
-int ctr_files_check_mounts(const struct ctr_files *f, int root, const char *dir, const char *name,
-                           struct sw_buf *below, struct sw_err *err);
+[[nodiscard]] int ctr_files_check_mounts(const struct ctr_files *f, int root, const char *dir,
+                                         const char *name, struct sw_buf *below,
+                                         struct sw_err *err);
 void ctr_files_free(struct ctr_files *f); /* on any thread */
 
 struct changes;
 /** ctr_changes() - compare the writable layer with the image (changes.h). @done: called once,
  * later, with @c borrowed, or NULL and @err. Return: 0; < 0, in which case @done is not called. */
-int ctr_changes(const struct ctr *ctr,
-                void (*done)(void *arg, const struct changes *c, const struct sw_err *err),
-                void *arg, struct sw_err *err);
+[[nodiscard]] int ctr_changes(const struct ctr *ctr,
+                              void (*done)(void *arg, const struct changes *c,
+                                           const struct sw_err *err),
+                              void *arg, struct sw_err *err);
 
 struct event_attribute;
 /** ctr_emit_event() - emit a container event such as "attach" or "exec_die". @more: further
@@ -432,10 +438,10 @@ char *ctr_bundle(const struct ctr *ctr);
 /** ctr_bundle_path() - write that path to @out, which cannot fail. PATH_MAX bytes are enough. */
 void ctr_bundle_path(const struct ctr *ctr, char *out, size_t size_bytes);
 /** ctr_log_open() - container_log_open() for this container's bundle. */
-int ctr_log_open(const struct ctr *ctr, struct container_log **out,
-                 const struct container_log_options *o, struct sw_err *err);
+[[nodiscard]] int ctr_log_open(const struct ctr *ctr, struct container_log **out,
+                               const struct container_log_options *o, struct sw_err *err);
 /** ctr_log_readable() - log_driver_readable() for this container's log driver. */
-int ctr_log_readable(const struct ctr *ctr, struct sw_err *err);
+[[nodiscard]] int ctr_log_readable(const struct ctr *ctr, struct sw_err *err);
 /** ctr_log_attributes() - log_attributes() for this container. Release with sw_free(). */
 char *ctr_log_attributes(const struct ctr *ctr);
 

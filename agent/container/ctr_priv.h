@@ -154,9 +154,9 @@ int64_t ctr_created_at(const char *bundle);
 /* save.c */
 /** ctr_save() - write the record to the database and begin to sync it. Return: 0; < 0, for example
  * after an I/O error, in which case ctr_table_flush() tries again. */
-int ctr_save(struct ctr *ctr);
+[[nodiscard]] int ctr_save(struct ctr *ctr);
 /** ctr_erase() - erase the record and begin to sync that. Return: 0; < 0. */
-int ctr_erase(struct ctr *ctr);
+[[nodiscard]] int ctr_erase(struct ctr *ctr);
 /** ctr_erase_later() - like ctr_erase(), but after a failure ctr_table_flush() tries again, even if
  * @ctr has been freed by then. */
 void ctr_erase_later(struct ctr *ctr);
@@ -183,8 +183,9 @@ struct container_events ctr_sandbox_events(struct ctr *ctr);
 struct spec;
 /** ctr_make_volumes() - create the named volumes of @c, and the directories that the mounts of @s need.
  * @task: as for volumes_provide(). */
-int ctr_make_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c, const struct spec *s,
-                     const struct volume_claims *task, struct sw_err *err);
+[[nodiscard]] int ctr_make_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c,
+                                   const struct spec *s, const struct volume_claims *task,
+                                   struct sw_err *err);
 /** ctr_resume_prepare() - an input that the prepare operation waited for has arrived, or has failed.
  * @err: code 0 on success. */
 void ctr_resume_prepare(struct ctr *ctr, const struct sw_err *err);
@@ -198,7 +199,8 @@ bool ctr_cancel_inputs(struct ctr *ctr);
 #define CTR_PLUGINS_PENDING 1
 /** ctr_plugins_prepare() - take the next step towards mounted volumes. Return: 0 if none is left;
  * CTR_PLUGINS_PENDING, and ctr_resume_prepare() follows; < 0. */
-int ctr_plugins_prepare(struct ctr *ctr, const struct image_config *image, struct sw_err *err);
+[[nodiscard]] int ctr_plugins_prepare(struct ctr *ctr, const struct image_config *image,
+                                      struct sw_err *err);
 /** ctr_plugins_watch_create() - fail the creation of the sandbox if it stops making progress. */
 void ctr_plugins_watch_create(struct ctr *ctr);
 void ctr_plugins_check_progress(void *arg); /* callback of ctr_plugins.progress */
@@ -265,10 +267,10 @@ struct ctr_net_files {
     char *hosts, *resolv_conf;
 };
 /** ctr_check_net_files() - Return: 0; SW_E_INVALID if a text in @a would add a line to them. */
-int ctr_check_net_files(const struct net_attach *a, struct sw_err *err);
+[[nodiscard]] int ctr_check_net_files(const struct net_attach *a, struct sw_err *err);
 /** ctr_write_net_files() - replace the container's files. Return: 0; -errno. */
-int ctr_write_net_files(const struct ctr *ctr, const char *hosts, const char *resolv_conf,
-                        struct sw_err *err);
+[[nodiscard]] int ctr_write_net_files(const struct ctr *ctr, const char *hosts,
+                                      const char *resolv_conf, struct sw_err *err);
 /** ctr_copy_net_files() - replace the files of the containers that run in the network namespace of
  * @ctr. Failures are logged. */
 void ctr_copy_net_files(const struct ctr *ctr, const struct net_result *r);
@@ -280,7 +282,7 @@ void ctr_merge_net_files(const struct ctr *ctr, const struct ctr_net_files *befo
 /* compose/guard.c */
 /** ctr_check_compose() - may @ctr write to its volumes and folders?
  * Return: 0; SW_E_FORBIDDEN for a container of Compose; -EAGAIN for a task, which must wait. */
-int ctr_check_compose(const struct ctr *ctr, struct sw_err *err);
+[[nodiscard]] int ctr_check_compose(const struct ctr *ctr, struct sw_err *err);
 
 /* health.c: the health check of a running container. Its results are kept until
  * ctr_health_free(). */
@@ -295,7 +297,8 @@ bool ctr_is_router(const Swarm__V1__ContainerConfig *s);
 /* share.c */
 /** ctr_join_namespaces() - set the namespaces in @c that are shared with other containers. Return:
  * 0; SW_E_NOT_FOUND; SW_E_CONFLICT if one is not running or does not share. */
-int ctr_join_namespaces(const struct ctr *ctr, struct container_spec *c, struct sw_err *err);
+[[nodiscard]] int ctr_join_namespaces(const struct ctr *ctr, struct container_spec *c,
+                                      struct sw_err *err);
 /** ctr_network_owner() - the container named by the network mode container:, or NULL if it has been
  * removed. */
 const struct ctr *ctr_network_owner(const struct ctr *ctr);
@@ -344,8 +347,8 @@ void ctr_rejoin_stop(struct ctr *ctr);
 /* log_forward.c: these do nothing unless the log driver forwards to a server. */
 /** ctr_log_forward_prepare() - write the log's destination and metadata into the bundle. Return: 0;
  * -errno. */
-int ctr_log_forward_prepare(const struct ctr *ctr, const struct spec *spec,
-                            const struct image_config *image, struct sw_err *err);
+[[nodiscard]] int ctr_log_forward_prepare(const struct ctr *ctr, const struct spec *spec,
+                                          const struct image_config *image, struct sw_err *err);
 void ctr_log_forward_start(struct ctr *ctr); /* when the container has started */
 /** ctr_log_forward_resume() - after adoption, forward what the previous swarm-logger has not
  * sent. */
@@ -369,7 +372,7 @@ void ctr_emit_network_event(const struct ctr *ctr, bool connected, const struct 
 /* links.c */
 /** ctr_links_check() - check that the linked containers are running. Return: 0; SW_E_NOT_FOUND;
  * SW_E_INTERNAL. */
-int ctr_links_check(const struct ctr *ctr, struct sw_err *err);
+[[nodiscard]] int ctr_links_check(const struct ctr *ctr, struct sw_err *err);
 /** ctr_links_env() - append the environment variables that describe the linked containers. */
 void ctr_links_env(const struct ctr *ctr, struct sw_strs *out);
 /** ctr_has_links() - whether there are links on the default bridge. */

@@ -16,7 +16,7 @@
 
 /** node_db_open() - open it with an exclusive lock. @out: returned; release with node_db_close().
  * Return: 0; SW_E_CORRUPT; -errno. */
-int node_db_open(sqlite3 **out, const char *path, struct sw_err *err);
+[[nodiscard]] int node_db_open(sqlite3 **out, const char *path, struct sw_err *err);
 /** node_db_close() - all statements must have been finalized. @sql may be NULL. */
 void node_db_close(sqlite3 *sql);
 
@@ -26,19 +26,19 @@ struct node_db_statement {
 };
 /** node_db_prepare() - execute the SQL in @table, then prepare the statements. Return: 0;
  * SW_E_CORRUPT. */
-int node_db_prepare(sqlite3 *sql, const char *table, const struct node_db_statement *s, size_t n,
-                    struct sw_err *err);
+[[nodiscard]] int node_db_prepare(sqlite3 *sql, const char *table,
+                                  const struct node_db_statement *s, size_t n, struct sw_err *err);
 
 /** node_db_bind() - bind a packed protobuf message to the parameter @at. Return: 0; < 0 if there is
  * no memory. */
-int node_db_bind(sqlite3_stmt *s, int at, const void *msg);
+[[nodiscard]] int node_db_bind(sqlite3_stmt *s, int at, const void *msg);
 /** node_db_run() - execute a statement that returns no rows, and clear its parameters. Return: 0; <
  * 0, after logging the error. */
-int node_db_run(sqlite3_stmt *s);
+[[nodiscard]] int node_db_run(sqlite3_stmt *s);
 /** node_db_recheck() - if node_db_run() has set the node's problem "database", try a write, and
  * clear the problem if it succeeds. */
 void node_db_recheck(sqlite3 *sql);
 /** node_db_failed() - fill @err with SQLite's last error. Return: SW_E_CORRUPT. */
-int node_db_failed(sqlite3 *sql, struct sw_err *err, const char *what);
+[[nodiscard]] int node_db_failed(sqlite3 *sql, struct sw_err *err, const char *what);
 
 #endif

@@ -9,7 +9,7 @@
 
 /** publish_ip6() - bind the sockets and pass them to the shim. Return: 0; SW_E_CONFLICT with
  * Docker's message if a port is in use; -errno. */
-int publish_ip6(struct container *c, const struct net_result *r, struct sw_err *err);
+[[nodiscard]] int publish_ip6(struct container *c, const struct net_result *r, struct sw_err *err);
 /** publish_mesh() - take the proxy sockets of the routing mesh out of @r and pass them to the shim. */
 void publish_mesh(struct container *c, const struct net_result *r);
 /** publish_moved() - point the proxy at the container's new address. If it has none, clients are

@@ -13,15 +13,17 @@ struct records { /* a zeroed struct is closed */
 };
 
 /** records_open() - @sql: borrowed. Return: 0; SW_E_CORRUPT. */
-int records_open(struct records *r, sqlite3 *sql, struct sw_err *err);
+[[nodiscard]] int records_open(struct records *r, sqlite3 *sql, struct sw_err *err);
 void records_close(struct records *r);
 /** records_put() - insert or replace a record. Return: 0; < 0, for example on a full disk. */
-int records_put(struct records *r, const char *id, const Swarm__V1__ContainerRecord *record);
-int records_erase(struct records *r, const char *id);
+[[nodiscard]] int records_put(struct records *r, const char *id,
+                              const Swarm__V1__ContainerRecord *record);
+[[nodiscard]] int records_erase(struct records *r, const char *id);
 /** records_each() - visit the readable records. @record: owned by the visitor. Return: 0;
  * SW_E_CORRUPT if some are unreadable. */
-int records_each(struct records *r,
-                 void (*visit)(void *arg, const char *id, Swarm__V1__ContainerRecord *record),
-                 void *arg, struct sw_err *err);
+[[nodiscard]] int records_each(struct records *r,
+                               void (*visit)(void *arg, const char *id,
+                                             Swarm__V1__ContainerRecord *record),
+                               void *arg, struct sw_err *err);
 
 #endif

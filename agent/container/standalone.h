@@ -42,15 +42,18 @@ bool standalone_is_running(const struct standalone *p);
  *
  * Return: 0; SW_E_CONFLICT if the name is in use; SW_E_INVALID for a bad name or log driver.
  */
-int standalone_create(struct standalone_table *table, Swarm__V1__ContainerConfig *spec,
-                      void (*done)(void *arg, const char *id, const struct sw_err *err), void *arg,
-                      struct sw_err *err);
+[[nodiscard]] int
+standalone_create(struct standalone_table *table, Swarm__V1__ContainerConfig *spec,
+                  void (*done)(void *arg, const char *id, const struct sw_err *err), void *arg,
+                  struct sw_err *err);
 /** standalone_adopt() - take over the stopped container of a build step, whose previous owner gets
  * no further callback. Return: 0; SW_E_INTERNAL if it cannot be saved. */
-int standalone_adopt(struct standalone_table *table, struct ctr *ctr, struct sw_err *err);
+[[nodiscard]] int standalone_adopt(struct standalone_table *table, struct ctr *ctr,
+                                   struct sw_err *err);
 /** standalone_change() - ctr_update_config(), with a check of a new name. Return: 0; SW_E_CONFLICT;
  * SW_E_INVALID; SW_E_INTERNAL if it cannot be saved. */
-int standalone_change(struct standalone *p, Swarm__V1__ContainerConfig *spec, struct sw_err *err);
+[[nodiscard]] int standalone_change(struct standalone *p, Swarm__V1__ContainerConfig *spec,
+                                    struct sw_err *err);
 
 enum standalone_action { STANDALONE_START, STANDALONE_STOP, STANDALONE_RESTART, STANDALONE_REMOVE };
 

@@ -34,10 +34,10 @@ char *volume_servers_options(const Swarm__V1__Mount *m, const char *address);
  *
  * Return: 0; UV_E*.
  */
-int volume_servers_find(struct servers **out, struct uv_loop_s *loop,
-                        const Swarm__V1__ContainerSpec *c,
-                        void (*done)(void *arg, const struct sw_err *err), void *arg,
-                        struct sw_err *err);
+[[nodiscard]] int volume_servers_find(struct servers **out, struct uv_loop_s *loop,
+                                      const Swarm__V1__ContainerSpec *c,
+                                      void (*done)(void *arg, const struct sw_err *err), void *arg,
+                                      struct sw_err *err);
 void volume_servers_free(struct servers *s);
 
 /** volume_servers_address() - the address found for @name, borrowed; NULL if it was not looked

@@ -73,8 +73,8 @@ struct agent_options { /* all borrowed */
  *
  * Return: 0; < 0, and the process must exit, because the modules created so far are not
  * released. */
-int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o,
-              struct sw_err *err);
+[[nodiscard]] int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o,
+                            struct sw_err *err);
 /** agent_stop() - shut down, so that the loop ends. Containers, networks and the manager keep
  * running. */
 void agent_stop(struct agent *a);

@@ -11,6 +11,6 @@
 /** daemon_json_apply() - add the settings to @o, which must have passed options_settle(), and set
  * its warnings. The new strings live until the process exits. Blocks to read the file; call it
  * once. Return: 0; SW_E_INVALID if a protection cannot be applied. */
-int daemon_json_apply(struct options *o, struct sw_err *err);
+[[nodiscard]] int daemon_json_apply(struct options *o, struct sw_err *err);
 
 #endif

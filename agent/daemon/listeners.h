@@ -26,8 +26,9 @@ struct listeners_with { /* all borrowed; they must outlive the listeners */
  *
  * Return: 0; SW_E_INVALID for a bad address or TLS file; -errno.
  */
-int listeners_open(struct listeners **out, const struct listeners_with *with,
-                   const struct agent_options *o, const char *socket, struct sw_err *err);
+[[nodiscard]] int listeners_open(struct listeners **out, const struct listeners_with *with,
+                                 const struct agent_options *o, const char *socket,
+                                 struct sw_err *err);
 void listeners_renew(struct listeners *h); /* reload the TLS files; NULL is legal */
 /** listeners_tls() - borrowed until listeners_close(); NULL if no address uses TLS or @h is NULL. */
 const struct tls_supervisor *listeners_tls(const struct listeners *h);

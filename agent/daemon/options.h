@@ -29,6 +29,6 @@ extern const struct sw_conf options_conf; /* fills a struct options */
  * complete @o->a, which then points into @o. May be called repeatedly.
  *
  * Return: 0; SW_E_INVALID, with the option's name in the message. */
-int options_settle(struct options *o, struct sw_err *err);
+[[nodiscard]] int options_settle(struct options *o, struct sw_err *err);
 
 #endif

@@ -15,6 +15,6 @@
  *
  * Return: 0, or the first error; later steps run even after an error.
  */
-int agent_stop_all(const struct agent_options *o, struct sw_err *err);
+[[nodiscard]] int agent_stop_all(const struct agent_options *o, struct sw_err *err);
 
 #endif

@@ -10,6 +10,7 @@
 #include "common/base/err.h"
 
 /** changes_apply() - set members of the config object. Return: 0; SW_E_INVALID; -ENOMEM. */
-int changes_apply(json_t *config, const char *const *changes, size_t n, struct sw_err *err);
+[[nodiscard]] int changes_apply(json_t *config, const char *const *changes, size_t n,
+                                struct sw_err *err);
 
 #endif

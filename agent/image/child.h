@@ -42,19 +42,19 @@ struct child_job {
 /** child_spawn() - start @path with @socket as its standard input and no other inherited
  * descriptor. @env is as in environ(7).
  * Return: 0, or a positive errno. */
-int child_spawn(const char *path, char *const env[], int socket, pid_t *pid);
+[[nodiscard]] int child_spawn(const char *path, char *const env[], int socket, pid_t *pid);
 /** child_open() - start the program @path. It ends with the thread that calls. */
-int child_open(struct child *c, const char *path, struct sw_err *err);
+[[nodiscard]] int child_open(struct child *c, const char *path, struct sw_err *err);
 /** child_start() - blocks until the job has shed its rights; from then on it is as slow as its
  * input. Return: 0; SW_E_DEADLINE; SW_E_PROTOCOL; SW_E_INVALID with its own words; -errno. */
-int child_start(struct child *c, const struct child_job *job, struct sw_err *err);
+[[nodiscard]] int child_start(struct child *c, const struct child_job *job, struct sw_err *err);
 /** child_read() - the next frame, blocks. A job that waits for input makes progress. PACK waits for
  * whoever takes the tar, and may do so for ever. Return: as frame_read(); SW_E_INVALID with the
  * words of FRAME_ERROR. */
-int child_read(struct child *c, int cancel_fd, struct frame *out, struct sw_err *err);
+[[nodiscard]] int child_read(struct child *c, int cancel_fd, struct frame *out, struct sw_err *err);
 /** child_wait() - for the job's end, blocks. Return: 0; SW_E_PROTOCOL when that was not normal;
  * SW_E_CANCELED; SW_E_DEADLINE when it stays though it has nothing left to do. */
-int child_wait(struct child *c, int cancel_fd, struct sw_err *err);
+[[nodiscard]] int child_wait(struct child *c, int cancel_fd, struct sw_err *err);
 /** child_close() - end the program and whatever it does, then wait. Fine on CHILD_INIT. */
 void child_close(struct child *c);
 

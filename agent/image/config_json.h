@@ -20,6 +20,6 @@
  *
  * Return: 0; SW_E_INVALID.
  */
-int config_json_parse(json_t **out, const char *text, size_t len, struct sw_err *err);
+[[nodiscard]] int config_json_parse(json_t **out, const char *text, size_t len, struct sw_err *err);
 
 #endif

@@ -12,9 +12,9 @@
 
 /** disk_remove_tree() - a file or folder with all that is in it, never through a link; absent is
  * fine. Return: 0 or -errno. */
-int disk_remove_tree(const char *path, struct sw_err *err);
+[[nodiscard]] int disk_remove_tree(const char *path, struct sw_err *err);
 /** disk_sync() - everything written below @path is on disk. syscalls: syncfs */
-int disk_sync(const char *path, struct sw_err *err);
+[[nodiscard]] int disk_sync(const char *path, struct sw_err *err);
 /** disk_sync_ahead() - start a sync in the background, unless one is running. A later disk_sync()
  * then has less to do, and reports any error. */
 void disk_sync_ahead(const char *path);
@@ -41,7 +41,8 @@ void disk_chain_add(char chain[IMAGE_DIGEST_LEN + 1], const char *digest);
 enum layer_format disk_layer_format(const char *dir, const char *digest, const char *diff_id);
 /** disk_read_document() - append the manifest, index or config @digest to @out.
  * Return: 0; SW_E_NOT_FOUND; -errno. */
-int disk_read_document(const char *dir, const char *digest, struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int disk_read_document(const char *dir, const char *digest, struct sw_buf *out,
+                                     struct sw_err *err);
 
 /* What is known of an unpacked layer, beside its files. */
 struct disk_layer_meta {
@@ -49,9 +50,10 @@ struct disk_layer_meta {
     uint64_t bytes;
 };
 /** disk_layer_meta_read() - Return: 0; SW_E_NOT_FOUND when there is no such layer; SW_E_CORRUPT. */
-int disk_layer_meta_read(const char *layer_path, struct disk_layer_meta *out, struct sw_err *err);
-int disk_layer_meta_write(const char *layer_path, const struct disk_layer_meta *meta,
-                          struct sw_err *err);
+[[nodiscard]] int disk_layer_meta_read(const char *layer_path, struct disk_layer_meta *out,
+                                       struct sw_err *err);
+[[nodiscard]] int disk_layer_meta_write(const char *layer_path, const struct disk_layer_meta *meta,
+                                        struct sw_err *err);
 
 #define DISK_PATH_MAX 4096
 

@@ -63,8 +63,8 @@ struct image_store_options {
  *
  * Blocks: call at start. Return: 0; SW_E_CORRUPT when index.json does not parse; errno.
  */
-int image_store_open(struct image_store **out, struct uv_loop_s *loop,
-                     const struct image_store_options *opt, struct sw_err *err);
+[[nodiscard]] int image_store_open(struct image_store **out, struct uv_loop_s *loop,
+                                   const struct image_store_options *opt, struct sw_err *err);
 /** image_store_close() - cancel what is under way, then @done (may be NULL), on the loop. */
 void image_store_close(struct image_store *s, void (*done)(void *arg), void *arg);
 
@@ -121,8 +121,8 @@ const struct image *image_at(const struct image_store *s, size_t i); /* newest f
  * image_find() - by name ("web", "web:1", "web@sha256:.."), id or unique id prefix
  * Return: 0; SW_E_NOT_FOUND "No such image: web:latest"; SW_E_INVALID for a bad reference.
  */
-int image_find(const struct image_store *s, const char *what, const struct image **out,
-               struct sw_err *err);
+[[nodiscard]] int image_find(const struct image_store *s, const char *what,
+                             const struct image **out, struct sw_err *err);
 uint64_t image_size(const struct image *img); /* unpacked, all layers */
 /** image_by_step() - the newest image with the build cache key @key, or NULL. */
 const struct image *image_by_step(const struct image_store *s, const char *key);
@@ -181,14 +181,14 @@ struct image_config {
  *
  * Reads one small file. Return: as image_find(); SW_E_CORRUPT.
  */
-int image_resolve(const struct image_store *s, const char *what, struct image_config **out,
-                  struct sw_err *err);
+[[nodiscard]] int image_resolve(const struct image_store *s, const char *what,
+                                struct image_config **out, struct sw_err *err);
 void image_config_free(struct image_config *c);
 /** image_config_load() - the config, normalized as by config_json_parse(). Release @out with
  * json_decref(). Reads one small file.
  * Return: 0; SW_E_CORRUPT; -errno. */
-int image_config_load(const struct image_store *s, const struct image *img, struct json_t **out,
-                      struct sw_err *err);
+[[nodiscard]] int image_config_load(const struct image_store *s, const struct image *img,
+                                    struct json_t **out, struct sw_err *err);
 
 /* ---- changes ------------------------------------------------------------------------------- */
 
@@ -199,15 +199,17 @@ typedef void image_done(const struct sw_err *err, void *arg);
 /** image_tag_all() - give the image with the ID @what all @n tags or none, and then do as
  * image_settle(). Return: 1 if nothing has to be written; 0, and @done runs later; as
  * image_tag(). */
-int image_tag_all(struct image_store *s, const char *what, const struct image_ref *refs, size_t n,
-                  image_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int image_tag_all(struct image_store *s, const char *what,
+                                const struct image_ref *refs, size_t n, image_done *done, void *arg,
+                                struct sw_err *err);
 /** image_tag() - give the image @what the name @ref as well. Return: 0: @done follows; < 0: not. */
-int image_tag(struct image_store *s, const char *what, const struct image_ref *ref,
-              image_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int image_tag(struct image_store *s, const char *what, const struct image_ref *ref,
+                            image_done *done, void *arg, struct sw_err *err);
 /** image_tag_fetched() - like image_tag(), for the name under which this node has fetched the image
  * on its own. Unlike a user's tag, it does not exempt the image from garbage collection. */
-int image_tag_fetched(struct image_store *s, const char *what, const struct image_ref *ref,
-                      image_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int image_tag_fetched(struct image_store *s, const char *what,
+                                    const struct image_ref *ref, image_done *done, void *arg,
+                                    struct sw_err *err);
 /** image_touch() - record that the image @id is used now. Does nothing if there is no such image.
  * The time is written with the next change, or when the store is closed. */
 void image_touch(struct image_store *s, const char *id);
@@ -226,8 +228,9 @@ void image_removed_fini(struct image_removed *r);
  * Return: 0: @done follows; as image_find(); SW_E_CONFLICT with docker's text when a container
  * uses it or, for an id, several names refer to it (unless @force).
  */
-int image_remove(struct image_store *s, const char *what, bool force, struct image_removed *out,
-                 image_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int image_remove(struct image_store *s, const char *what, bool force,
+                               struct image_removed *out, image_done *done, void *arg,
+                               struct sw_err *err);
 /**
  * image_prune() - remove images that no container uses and @keep() does not hold
  * @keep: may be NULL
@@ -257,8 +260,9 @@ struct image_op_cb {
  *
  * Return: 0; -ENOMEM, -EMFILE, SW_E_UNAVAILABLE while closing.
  */
-int image_load(struct image_store *s, struct image_op **out, const struct platform *platform,
-               const struct image_op_cb *cb, void *arg, struct sw_err *err);
+[[nodiscard]] int image_load(struct image_store *s, struct image_op **out,
+                             const struct platform *platform, const struct image_op_cb *cb,
+                             void *arg, struct sw_err *err);
 
 struct image_import {
     const struct image_ref *ref; /* NULL: no name; copied */
@@ -287,8 +291,9 @@ struct image_import {
 };
 /** image_import() - create an image from a tar that is a root file system or an additional layer.
  * Return: 0; SW_E_INVALID for bad changes; SW_E_NOT_FOUND if the parent does not exist. */
-int image_import(struct image_store *s, struct image_op **out, const struct image_import *what,
-                 const struct image_op_cb *cb, void *arg, struct sw_err *err);
+[[nodiscard]] int image_import(struct image_store *s, struct image_op **out,
+                               const struct image_import *what, const struct image_op_cb *cb,
+                               void *arg, struct sw_err *err);
 
 /** image_mark_result() - mark @id as the result of a build, so that it is not evicted with the
  * build cache. The mark is made durable by image_settle(). */
@@ -297,7 +302,7 @@ void image_mark_result(struct image_store *s, const char *id);
 void image_emit_create(const struct image_store *s, const char *id);
 /** image_settle() - make the images that were imported with @later durable.
  * Return: 1 if there are none; 0, and @done runs later. */
-int image_settle(struct image_store *s, image_done *done, void *arg);
+[[nodiscard]] int image_settle(struct image_store *s, image_done *done, void *arg);
 
 #define IMAGE_INPUT_HIGH ((size_t)512 << 10)
 /** image_input() - bytes of the archive, copied. Return: bytes waiting; pause above
@@ -306,7 +311,7 @@ size_t image_input(struct image_op *op, const void *data, size_t len);
 /** image_input_fd() - the non-blocking pipe that image_input() writes to, for a thread that
  * supplies the archive instead. Close it before image_input_end().
  * Return: a new descriptor; -errno. */
-int image_input_fd(struct image_op *op, struct sw_err *err);
+[[nodiscard]] int image_input_fd(struct image_op *op, struct sw_err *err);
 void image_input_end(struct image_op *op);
 void image_op_cancel(struct image_op *op);
 
@@ -325,16 +330,17 @@ struct image_save_cb {
  *
  * Return: 0; as image_find(); -ENOMEM, -EMFILE.
  */
-int image_save(struct image_store *s, struct image_save **out, const char *const *names, size_t n,
-               const struct image_save_cb *cb, void *arg, struct sw_err *err);
+[[nodiscard]] int image_save(struct image_store *s, struct image_save **out,
+                             const char *const *names, size_t n, const struct image_save_cb *cb,
+                             void *arg, struct sw_err *err);
 void image_save_read(struct image_save *save, bool on); /* back-pressure; on at first */
 void image_save_cancel(struct image_save *save);
 
 /* ---- blobs, for other nodes ------------------------------------------------------------------ */
 
 /** image_open_blob() - read-only descriptor. Return: fd; SW_E_NOT_FOUND. @size: bytes. */
-int image_open_blob(const struct image_store *s, const char *digest, uint64_t *size,
-                    struct sw_err *err);
+[[nodiscard]] int image_open_blob(const struct image_store *s, const char *digest, uint64_t *size,
+                                  struct sw_err *err);
 bool image_has_blob(const struct image_store *s, const char *digest);
 
 /* Where image_ingest() gets blobs from. One fetch at a time. */
@@ -369,8 +375,8 @@ struct image_ingest_options {
  *                  missing here, each verified by digest and size, committed as one
  * @out: borrowed until done or image_ingest_cancel()
  */
-int image_ingest(struct image_store *s, struct image_ingest **out,
-                 const struct image_ingest_options *opt, struct sw_err *err);
+[[nodiscard]] int image_ingest(struct image_store *s, struct image_ingest **out,
+                               const struct image_ingest_options *opt, struct sw_err *err);
 void image_ingest_data(struct image_ingest *in, const void *data, size_t len);
 void image_ingest_end(struct image_ingest *in, const struct sw_err *err); /* of one blob */
 void image_ingest_cancel(struct image_ingest *in);

@@ -63,7 +63,8 @@ struct manifest {
 };
 
 /** manifest_parse() - Return: 0; SW_E_INVALID naming what is wrong; -ENOMEM. */
-int manifest_parse(struct manifest *out, const char *json, size_t len, struct sw_err *err);
+[[nodiscard]] int manifest_parse(struct manifest *out, const char *json, size_t len,
+                                 struct sw_err *err);
 void manifest_fini(struct manifest *m);
 /** manifest_choose() - the entry of an index that best matches @want, or NULL if none does. */
 const struct manifest_desc *manifest_choose(const struct manifest *index,
@@ -76,8 +77,8 @@ struct archive_row {
     struct sw_strs layers; /* paths, lowest first */
 };
 
-int archive_rows_parse(struct archive_row **out, size_t *n, const char *json, size_t len,
-                       struct sw_err *err);
+[[nodiscard]] int archive_rows_parse(struct archive_row **out, size_t *n, const char *json,
+                                     size_t len, struct sw_err *err);
 void archive_rows_free(struct archive_row *rows, size_t n);
 
 /* What the store keeps of a config. */
@@ -89,7 +90,8 @@ struct config_facts {
     char (*diff_ids)[IMAGE_DIGEST_LEN + 1];
     size_t n_diff_ids;
 };
-int config_facts_parse(struct config_facts *out, const char *json, size_t len, struct sw_err *err);
+[[nodiscard]] int config_facts_parse(struct config_facts *out, const char *json, size_t len,
+                                     struct sw_err *err);
 void config_facts_fini(struct config_facts *f);
 
 /** manifest_make() - a Docker manifest for layers of known digest and size. sw_free(). */
@@ -123,7 +125,7 @@ struct converted_manifest {
  *
  * Return: 0; SW_E_CORRUPT if @json does not have @n layers; -ENOMEM.
  */
-int manifest_convert(struct converted_manifest *out, const char *json, size_t len,
-                     const struct layer_blob *layers, size_t n, struct sw_err *err);
+[[nodiscard]] int manifest_convert(struct converted_manifest *out, const char *json, size_t len,
+                                   const struct layer_blob *layers, size_t n, struct sw_err *err);
 
 #endif

@@ -79,16 +79,16 @@ struct op_options {
     void (*on_notify)(struct image_op *op); /* runs after op_notify(); may be NULL */
     bool later;                             /* see struct image_import */
 };
-int op_new(struct image_store *s, struct image_op **out, const struct op_options *opt,
-           struct sw_err *err);
+[[nodiscard]] int op_new(struct image_store *s, struct image_op **out, const struct op_options *opt,
+                         struct sw_err *err);
 
 /* ---- on the thread -------------------------------------------------------------------------- */
 
 /** op_found() - one more image; @image is owned, @names copied. */
 void op_found(struct image_op *op, struct image *image, char *const *names, size_t n_names);
 /** op_fetch() - ask the source for a blob and put it into @b, digest and size checked. */
-int op_fetch(struct image_op *op, struct stage *stage, const char *digest, uint64_t size,
-             struct staged_blob *b, struct sw_err *err);
+[[nodiscard]] int op_fetch(struct image_op *op, struct stage *stage, const char *digest,
+                           uint64_t size, struct staged_blob *b, struct sw_err *err);
 
 /** op_notify() - schedule on_notify() on the loop. Several calls may be coalesced. Any thread of
  * the operation may call it. */

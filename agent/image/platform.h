@@ -20,7 +20,7 @@ void platform_here(struct platform *out);
 /** platform_parse() - parse "linux/arm/v7", "linux/amd64" or "arm64". Omitted parts get their
  * defaults.
  * Return: 0; SW_E_INVALID. */
-int platform_parse(struct platform *out, const char *text, struct sw_err *err);
+[[nodiscard]] int platform_parse(struct platform *out, const char *text, struct sw_err *err);
 /** platform_fit() - whether an image for @os/@arch/@variant runs on @want. @variant may be "" or
  * NULL.
  * Return: -1 if not; 0 for an exact match; otherwise the number of variants by which it is

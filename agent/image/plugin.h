@@ -15,7 +15,8 @@ typedef int image_plugin_parse(struct json_t **out, const char *text, size_t len
 
 /** image_import_plugin() - like image_import(), for a tar that contains config.json and the
  * directory rootfs. The image gets no name; on_line() reports its ID. */
-int image_import_plugin(struct image_store *s, struct image_op **out, image_plugin_parse *parse,
-                        const struct image_op_cb *cb, void *arg, struct sw_err *err);
+[[nodiscard]] int image_import_plugin(struct image_store *s, struct image_op **out,
+                                      image_plugin_parse *parse, const struct image_op_cb *cb,
+                                      void *arg, struct sw_err *err);
 
 #endif

@@ -22,7 +22,7 @@ struct progress {
 
 /** progress_open() - the caller sets @op and @cancel_fd once the operation runs.
  * Return: 0; -errno. */
-int progress_open(struct progress *p, struct sw_err *err);
+[[nodiscard]] int progress_open(struct progress *p, struct sw_err *err);
 void progress_close(struct progress *p); /* accepts a zeroed or unopened struct */
 /** progress_take() - pass everything written since the last call to @fn. Call it on the loop. */
 void progress_take(struct progress *p, void (*fn)(const char *text, size_t len, void *arg),

@@ -27,11 +27,11 @@ struct image_ref {
  * image_ref_parse() - read a reference; a missing tag stays missing
  * Return: 0; SW_E_INVALID with docker's text ("invalid reference format", ...).
  */
-int image_ref_parse(struct image_ref *out, const char *s, struct sw_err *err);
+[[nodiscard]] int image_ref_parse(struct image_ref *out, const char *s, struct sw_err *err);
 /** image_ref_default_tag() - "latest" when there is neither tag nor digest. */
 void image_ref_default_tag(struct image_ref *r);
 /** image_ref_set_tag() - Return: 0; SW_E_INVALID "invalid tag format". */
-int image_ref_set_tag(struct image_ref *r, const char *tag, struct sw_err *err);
+[[nodiscard]] int image_ref_set_tag(struct image_ref *r, const char *tag, struct sw_err *err);
 /** image_ref_full() - "docker.io/library/web:1[@sha256:..]". */
 void image_ref_full(const struct image_ref *r, char out[IMAGE_REF_MAX + 32]);
 /** image_ref_familiar() - "web:1[@sha256:..]". */

@@ -100,8 +100,9 @@ struct image_pull {
  *
  * Return: 0; SW_E_INVALID.
  */
-int image_pull(struct image_store *s, struct image_op **out, const struct image_pull *what,
-               const struct image_lines_cb *cb, void *arg, struct sw_err *err);
+[[nodiscard]] int image_pull(struct image_store *s, struct image_op **out,
+                             const struct image_pull *what, const struct image_lines_cb *cb,
+                             void *arg, struct sw_err *err);
 
 struct image_push {
     const struct image_ref *ref; /* without a tag: all tags; copied */
@@ -121,7 +122,8 @@ struct image_push {
  *
  * Return: 0; -errno.
  */
-int image_push(struct image_store *s, struct image_op **out, const struct image_push *what,
-               const struct image_lines_cb *cb, void *arg, struct sw_err *err);
+[[nodiscard]] int image_push(struct image_store *s, struct image_op **out,
+                             const struct image_push *what, const struct image_lines_cb *cb,
+                             void *arg, struct sw_err *err);
 
 #endif

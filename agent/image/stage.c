@@ -62,7 +62,7 @@ void stage_close(struct stage *s)
     child_close(&s->child);
     snprintf(path, sizeof(path), "%s/tmp/%s", s->dir, s->tmp);
     if (s->tmp[0] != '\0')
-        disk_remove_tree(path, &ignored); /* what stays goes when the store is opened again */
+        (void)disk_remove_tree(path, &ignored); /* the next start removes what is left */
     sw_strs_fini(&s->layers);
     sw_free(s->moves);
 }

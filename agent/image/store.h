@@ -67,14 +67,14 @@ void store_abandon(struct image_store *s);
 void store_settle(struct image_store *s);
 struct image *store_by_id(const struct image_store *s, const char *id);
 /** store_find() - as image_find(), for changing. @by_name: the name it was found by, else NULL. */
-int store_find(const struct image_store *s, const char *what, struct image **out,
-               const char **by_name, struct sw_err *err);
+[[nodiscard]] int store_find(const struct image_store *s, const char *what, struct image **out,
+                             const char **by_name, struct sw_err *err);
 /** store_add() - take @img over (owned); an equal id keeps its record. Return: the record. */
 struct image *store_add(struct image_store *s, struct image *img);
 void store_drop(struct image_store *s, struct image *img);
 /** store_name() - give @img the name @full, taking it from whoever has it. @loser: that one. */
-int store_name(struct image_store *s, struct image *img, const char *full, struct image **loser,
-               struct sw_err *err);
+[[nodiscard]] int store_name(struct image_store *s, struct image *img, const char *full,
+                             struct image **loser, struct sw_err *err);
 
 /* events.c */
 /** store_emit() - emit the event @action for @img. @id defaults to the image ID; @name is the
@@ -101,19 +101,21 @@ void store_roll_back(struct image_store *s);
 /* index_file.c; blocking */
 /** index_file_write() - replace index.json in @dir with @text. After a failure, the file has its
  * @previous content. Return: 0; -errno. */
-int index_file_write(const char *dir, const char *text, const char *previous, struct sw_err *err);
+[[nodiscard]] int index_file_write(const char *dir, const char *text, const char *previous,
+                                   struct sw_err *err);
 /** index_file_reserve() - keep disk space for one more index of that size, if there is any.
  * syscalls: fallocate */
 void index_file_reserve(const char *dir, size_t index_bytes);
 
 /* index.c, pure */
 char *index_encode(struct image *const *images, size_t n); /* sw_free(); NULL: memory is gone */
-int index_decode(const char *text, size_t len, struct image ***out, size_t *n, struct sw_err *err);
+[[nodiscard]] int index_decode(const char *text, size_t len, struct image ***out, size_t *n,
+                               struct sw_err *err);
 
 /* sweep.c */
 void sweep_start(struct image_store *s);
 /** sweep_tmp() - empty tmp/; blocks, at start. */
-int sweep_tmp(const char *dir, struct sw_err *err);
+[[nodiscard]] int sweep_tmp(const char *dir, struct sw_err *err);
 
 /* op.c */
 void op_start(struct image_op *op);

@@ -92,7 +92,7 @@ static void sweep_partial(struct sweep *w)
         snprintf(path, sizeof(path), "%s/partial/%s", w->dir, names.v[i]);
         if (sw_strmap_get(&w->keep, names.v[i]) != NULL ||
             (lstat(path, &st) == 0 && now - st.st_mtime >= w->partial_ttl_s))
-            disk_remove_tree(path, &w->err);
+            (void)disk_remove_tree(path, &w->err); /* the next sweep tries again */
     }
 }
 

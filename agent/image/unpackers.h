@@ -18,7 +18,7 @@ struct unpackers *unpackers_new(struct uv_loop_s *loop, const char *program);
 void unpackers_free(struct unpackers *u);
 /** unpackers_take() - take or start a process for a thread, until unpackers_back().
  * Return: 0; -errno. */
-int unpackers_take(struct unpackers *u, struct child *out, struct sw_err *err);
+[[nodiscard]] int unpackers_take(struct unpackers *u, struct child *out, struct sw_err *err);
 /** unpackers_back() - return @c after a successful job, or as CHILD_INIT if the thread has closed
  * it. */
 void unpackers_back(struct unpackers *u, struct child *c);

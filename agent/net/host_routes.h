@@ -21,10 +21,10 @@
 
 /** host_routes_list() - fill in both lists of @d, which owns them, for the calling thread's network
  * namespace. Return: 0; -errno, and the lists may be incomplete. */
-int host_routes_list(Swarm__V1__NodeDescription *d);
+[[nodiscard]] int host_routes_list(Swarm__V1__NodeDescription *d);
 /** host_routes_describe() - the same, but if a list has more than HOST_ROUTES_MAX subnets, the
  * closest ones are merged into wider prefixes. */
-int host_routes_describe(Swarm__V1__NodeDescription *d);
+[[nodiscard]] int host_routes_describe(Swarm__V1__NodeDescription *d);
 
 /** host_routes_add() - append the IPv4 prefix @p to the site_subnets of @d. */
 void host_routes_add(Swarm__V1__NodeDescription *d, struct sw_prefix p);

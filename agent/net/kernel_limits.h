@@ -29,8 +29,9 @@ struct kernel_limits kernel_limits_needed(size_t peers, size_t addrs, size_t ser
  * Return: 0; SW_E_EXHAUSTED if the limit is too low and cannot be raised. @err then names the
  * sysctl and the value that it needs.
  */
-int kernel_limits_raise_neighbors(const char *dir, bool ipv6, long entries, struct sw_err *err);
+[[nodiscard]] int kernel_limits_raise_neighbors(const char *dir, bool ipv6, long entries,
+                                                struct sw_err *err);
 /** kernel_limits_raise_conntrack() - the same for the conntrack table. */
-int kernel_limits_raise_conntrack(const char *dir, long entries, struct sw_err *err);
+[[nodiscard]] int kernel_limits_raise_conntrack(const char *dir, long entries, struct sw_err *err);
 
 #endif

@@ -57,8 +57,8 @@ typedef void (*net_local_cb)(void *arg, const Swarm__V1__NetworkTable *t, const 
  * Return: 0; SW_E_CONFLICT if the name is in use; SW_E_FORBIDDEN if the subnet overlaps another;
  * SW_E_NOT_FOUND for an unknown driver or config-only network; SW_E_INVALID; -ENOMEM. @done is called only after 0.
  */
-int net_local_create(struct net *net, Swarm__V1__NetworkTable *t, net_local_cb done, void *arg,
-                     struct sw_err *err);
+[[nodiscard]] int net_local_create(struct net *net, Swarm__V1__NetworkTable *t, net_local_cb done,
+                                   void *arg, struct sw_err *err);
 /** net_table_find() - look up a local or overlay network of this node by full ID, then by name,
  * then by unique ID prefix. A local network precedes an overlay network of the same name. The
  * ingress network is ignored. Return: the table, borrowed until the next loop iteration, or NULL. */
@@ -67,8 +67,8 @@ const Swarm__V1__NetworkTable *net_table_find(const struct net *net, const char 
 const Swarm__V1__NetworkTable *net_local_find(const struct net *net, const char *what);
 /** net_local_remove() - remove network @t, as returned by net_local_find(). @done is called once,
  * later, with a NULL table. Return: 0; SW_E_FORBIDDEN if it is in use. */
-int net_local_remove(struct net *net, const Swarm__V1__NetworkTable *t, net_local_cb done,
-                     void *arg, struct sw_err *err);
+[[nodiscard]] int net_local_remove(struct net *net, const Swarm__V1__NetworkTable *t,
+                                   net_local_cb done, void *arg, struct sw_err *err);
 
 struct net_local_member {
     const char *container_id, *container_name;
@@ -92,11 +92,12 @@ struct net_local_taken {
 };
 /** net_local_plan() - validate the requested settings in @t and choose the missing ones. t->key and
  * t->id must be set. Return: as net_local_create(). */
-int net_local_plan(Swarm__V1__NetworkTable *t, const struct net_local_taken *taken,
-                   struct sw_err *err);
+[[nodiscard]] int net_local_plan(Swarm__V1__NetworkTable *t, const struct net_local_taken *taken,
+                                 struct sw_err *err);
 /** net_local_check_address() - check that the static address @ip, which may be empty, is in a subnet
  * that the user configured for the local network @t. Return: 0; SW_E_INVALID. */
-int net_local_check_address(const Swarm__V1__NetworkTable *t, struct sw_ip ip, struct sw_err *err);
+[[nodiscard]] int net_local_check_address(const Swarm__V1__NetworkTable *t, struct sw_ip ip,
+                                          struct sw_err *err);
 /** net_local_option() - the value of a driver option, or NULL if it is not set. */
 const char *net_local_option(const Swarm__V1__LocalNetwork *l, const char *name);
 /** net_local_is_macvlan() - whether the driver is macvlan or ipvlan. */

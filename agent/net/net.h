@@ -94,7 +94,7 @@ struct net_identity {
  *
  * Return: 0; SW_E_UNSUPPORTED; -EPERM when not root. syscalls: unshare, setns.
  */
-int net_probe(struct sw_err *err);
+[[nodiscard]] int net_probe(struct sw_err *err);
 
 /**
  * net_new() - take charge of this node's network
@@ -110,8 +110,8 @@ int net_probe(struct sw_err *err);
  *
  * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED when a kernel feature is missing; -errno.
  */
-int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *o,
-            const struct net_callbacks *cb, struct sw_err *err);
+[[nodiscard]] int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *o,
+                          const struct net_callbacks *cb, struct sw_err *err);
 
 /** net_netd_upgrade() - restart swarm-netd if its executable was replaced since it started, or
  * one of its libraries before the first call.
@@ -146,7 +146,8 @@ void net_purge(struct net *net, void (*done)(void *arg, const struct sw_err *err
  *
  * Return: 0; SW_E_INVALID when the address does not parse; -ENOMEM.
  */
-int net_set_identity(struct net *net, const struct net_identity *id, struct sw_err *err);
+[[nodiscard]] int net_set_identity(struct net *net, const struct net_identity *id,
+                                   struct sw_err *err);
 
 /** net_data_workers() - sender workers of swarm-netd, for NodeDescription.data_workers; 0 until it
  * has answered for the first time. */
@@ -166,7 +167,8 @@ void net_firewall_describe(const struct net *net, Swarm__V1__NodeDescription *d)
  *
  * Return: 0; SW_E_INVALID (nonsense subnet, VNI or address).
  */
-int net_apply_network(struct net *net, const Swarm__V1__NetworkTable *t, struct sw_err *err);
+[[nodiscard]] int net_apply_network(struct net *net, const Swarm__V1__NetworkTable *t,
+                                    struct sw_err *err);
 
 /**
  * net_apply_network_diff() - change a network's table, or add a piece to a complete copy of it
@@ -178,8 +180,8 @@ int net_apply_network(struct net *net, const Swarm__V1__NetworkTable *t, struct 
  * Return: 0; SW_E_CONFLICT if the network is unknown, its version is not @d->base_version, or a
  * piece arrives without a first piece; SW_E_INVALID as for net_apply_network().
  */
-int net_apply_network_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d,
-                           struct sw_err *err);
+[[nodiscard]] int net_apply_network_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d,
+                                         struct sw_err *err);
 
 /** net_remove_network() - the node takes part no more. Containers still attached keep their
  * interfaces until they are detached; the bridge goes with the last of them. */
@@ -200,7 +202,8 @@ void net_announced(struct net *net, const uint64_t *numbers, size_t n);
 
 /** net_apply_keys_diff() - like net_apply_network_diff(), for the peers and epochs of the data
  * plane. Return: 0; SW_E_CONFLICT. */
-int net_apply_keys_diff(struct net *net, const Swarm__V1__DataPlaneKeysDiff *d, struct sw_err *err);
+[[nodiscard]] int net_apply_keys_diff(struct net *net, const Swarm__V1__DataPlaneKeysDiff *d,
+                                      struct sw_err *err);
 
 /** net_tables() - every network that this node takes part in, as the managers told it.
  * @visit: at once; @t is borrowed for the call. It has the settings, but no endpoints, services or
@@ -401,8 +404,8 @@ typedef void (*net_attach_cb)(void *arg, const struct net_result *r, const struc
  * Return: 0; SW_E_INVALID; SW_E_CONFLICT when the id is attached already; -ENOMEM; -errno when the
  * namespace cannot be opened. @cb does not fire unless 0 was returned.
  */
-int net_attach(struct net *net, const struct net_attach *a, net_attach_cb cb, void *arg,
-               struct sw_err *err);
+[[nodiscard]] int net_attach(struct net *net, const struct net_attach *a, net_attach_cb cb,
+                             void *arg, struct sw_err *err);
 
 /**
  * net_detach() - disconnect a container; its links are deleted within a second. Unknown ids are fine
@@ -424,10 +427,10 @@ void net_detach(struct net *net, const char *container_id, void (*done)(void *ar
  *
  * Return: 0; SW_E_INVALID; -ENOMEM: nothing was done.
  */
-int net_readopt(struct net *net, const struct net_attach *list, size_t n,
-                void (*each)(void *arg, const char *container_id, const struct net_result *r,
-                             const struct sw_err *err),
-                void (*done)(void *arg), void *arg, struct sw_err *err);
+[[nodiscard]] int net_readopt(struct net *net, const struct net_attach *list, size_t n,
+                              void (*each)(void *arg, const char *container_id,
+                                           const struct net_result *r, const struct sw_err *err),
+                              void (*done)(void *arg), void *arg, struct sw_err *err);
 
 /**
  * net_change() - connect an attached container to networks or disconnect it from them
@@ -438,8 +441,8 @@ int net_readopt(struct net *net, const struct net_attach *list, size_t n,
  * Return: 0; SW_E_NOT_FOUND if the container is not attached or a network does not exist;
  * SW_E_INVALID.
  */
-int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, void *arg,
-               struct sw_err *err);
+[[nodiscard]] int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb,
+                             void *arg, struct sw_err *err);
 
 /** net_rename() - change a container's name in DNS. Unknown IDs are ignored. */
 void net_rename(struct net *net, const char *container_id, const char *name);

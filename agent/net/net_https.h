@@ -38,7 +38,7 @@ char *net_port_conflict(struct net *net, uint64_t service);
 
 /** net_ingress_bind() - let the socket @fd connect only into the ingress network. Any thread.
  * Return: 0; -1 with errno set. */
-int net_ingress_bind(int fd);
+[[nodiscard]] int net_ingress_bind(int fd);
 
 /**
  * net_https_drain() - send new connections for ports 80 and 443 to the drain ports of one proxy
@@ -49,8 +49,8 @@ int net_ingress_bind(int fd);
  * The effect ends when the rules of the routing mesh are rebuilt. Blocks; any thread, also while no
  * swarmd runs. Return: 0; an error of nft_run(), also if the node has no such rules.
  */
-int net_https_drain(uint8_t len, struct sw_ip proxy, char *const *host_ips, size_t n,
-                    struct sw_err *err);
+[[nodiscard]] int net_https_drain(uint8_t len, struct sw_ip proxy, char *const *host_ips, size_t n,
+                                  struct sw_err *err);
 
 enum net_filter_change { NET_FILTER_REPLACE, NET_FILTER_ADD, NET_FILTER_DELETE };
 
@@ -62,7 +62,7 @@ enum net_filter_change { NET_FILTER_REPLACE, NET_FILTER_ADD, NET_FILTER_DELETE }
  * The first change must be NET_FILTER_REPLACE. Blocks; any thread.
  * Return: 0 or a negative error. syscalls: setns
  */
-int net_https_filter(int netns_fd, enum net_filter_change change,
-                     const struct sw_strs *destinations, struct sw_err *err);
+[[nodiscard]] int net_https_filter(int netns_fd, enum net_filter_change change,
+                                   const struct sw_strs *destinations, struct sw_err *err);
 
 #endif

@@ -12,7 +12,7 @@ struct net;
 
 /** net_start_ping() - have swarm-netd probe the peers that @m (borrowed) selects. The result is
  * complete after NET_PING_MS. Return: 0; SW_E_UNAVAILABLE if swarm-netd is not running; -ENOMEM. */
-int net_start_ping(struct net *net, Swarm__V1__PathsRequest *m, struct sw_err *err);
+[[nodiscard]] int net_start_ping(struct net *net, Swarm__V1__PathsRequest *m, struct sw_err *err);
 
 /** net_announce_stopping() - have swarm-netd answer pings with "stopping" until it is restarted, so
  * that the leader does not keep this node's tasks. */
@@ -23,8 +23,8 @@ typedef void net_paths_done(void *arg, const Swarm__V1__PathsReport *report,
                             const struct sw_err *err);
 /** net_get_paths() - ask swarm-netd for its paths. @done runs once, unless this call fails.
  * Return: as net_start_ping(). */
-int net_get_paths(struct net *net, Swarm__V1__PathsRequest *m, net_paths_done *done, void *arg,
-                  struct sw_err *err);
+[[nodiscard]] int net_get_paths(struct net *net, Swarm__V1__PathsRequest *m, net_paths_done *done,
+                                void *arg, struct sw_err *err);
 
 struct net_peer_stats_request; /* opaque */
 
@@ -38,8 +38,8 @@ typedef void net_peer_stats_done(void *arg, const Swarm__V1__NetdStats *stats);
  *
  * Return: 0; SW_E_UNAVAILABLE if swarm-netd is not running; -ENOMEM.
  */
-int net_get_peer_stats(struct net_peer_stats_request **out, struct net *net,
-                       net_peer_stats_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int net_get_peer_stats(struct net_peer_stats_request **out, struct net *net,
+                                     net_peer_stats_done *done, void *arg, struct sw_err *err);
 /** net_cancel_peer_stats() - the callback will not be called. @q may be NULL. */
 void net_cancel_peer_stats(struct net_peer_stats_request *q);
 

@@ -318,8 +318,8 @@ void net_ports_forget(struct net *net);      /* the ingress network is gone */
 
 /* net_cont.c */
 /** net_cont_add() - net_attach() or one of net_readopt() */
-int net_cont_add(struct net *net, const struct net_attach *a, bool adopt, net_attach_cb cb,
-                 void *arg, struct sw_err *err);
+[[nodiscard]] int net_cont_add(struct net *net, const struct net_attach *a, bool adopt,
+                               net_attach_cb cb, void *arg, struct sw_err *err);
 void net_cont_poll(struct net *net); /* tables arrived, time passed */
 void net_cont_wait_fire(void *arg);  /* the wait timer */
 /** net_cont_delete_links_fire() - the callback of the timer delete_links. */
@@ -338,7 +338,7 @@ bool net_announce_is_done(struct net *net, struct net_announcement *an, const st
                           const struct net_attach *before);
 
 /* net_netd.c */
-int net_netd_start(struct net *net, struct sw_err *err);
+[[nodiscard]] int net_netd_start(struct net *net, struct sw_err *err);
 void net_netd_close(struct net *net);
 void net_netd_free(struct net *net);
 void net_netd_end(struct net *net); /* make the program exit; a new one is started */
@@ -399,7 +399,7 @@ void net_watch_fire(void *arg); /* the guard timer */
  * those with the scope "swarm". Return: 0; SW_E_NOT_FOUND; SW_E_FORBIDDEN for a network that cannot
  * be attached to; SW_E_INVALID for a static address on a network without a configured subnet; the
  * errors of net_local_create(). */
-int net_local_resolve(struct net *net, struct net_attach *a, struct sw_err *err);
+[[nodiscard]] int net_local_resolve(struct net *net, struct net_attach *a, struct sw_err *err);
 /** net_local_changed() - send the DNS names of the local networks of @a to netd again. */
 void net_local_changed(struct net *net, const struct net_attach *a);
 struct net_local_names { /* a local network's table with its current endpoints */
@@ -415,21 +415,22 @@ void net_local_names_fini(struct net_local_names *n);
 /* local_config.c */
 /** net_config_create(), net_config_remove() - net_local_create() and net_local_remove() for a
  * config-only network. @t has its key and ID. */
-int net_config_create(struct net *net, Swarm__V1__NetworkTable *t, net_local_cb done, void *arg,
-                      struct sw_err *err);
-int net_config_remove(struct net *net, const Swarm__V1__NetworkTable *t, net_local_cb done,
-                      void *arg, struct sw_err *err);
+[[nodiscard]] int net_config_create(struct net *net, Swarm__V1__NetworkTable *t, net_local_cb done,
+                                    void *arg, struct sw_err *err);
+[[nodiscard]] int net_config_remove(struct net *net, const Swarm__V1__NetworkTable *t,
+                                    net_local_cb done, void *arg, struct sw_err *err);
 /** net_config_apply() - give the requested network @t the settings of the config-only network that
  * it names. Return: 0; SW_E_NOT_FOUND; SW_E_FORBIDDEN if it has settings of its own. */
-int net_config_apply(const struct net *net, Swarm__V1__NetworkTable *t, struct sw_err *err);
+[[nodiscard]] int net_config_apply(const struct net *net, Swarm__V1__NetworkTable *t,
+                                   struct sw_err *err);
 void net_config_load(struct net *net); /* damaged files are logged and left in place */
 void net_config_free_all(struct net *net);
 
 /* local_instance.c */
 /** net_instance_get() - find this node's instance of @n, or start to create it. It is removed again
  * unless a container refers to @key by the next turn of the loop. Return: as net_local_create(). */
-int net_instance_get(struct net *net, const Swarm__V1__Network *n, uint64_t *key,
-                     struct sw_err *err);
+[[nodiscard]] int net_instance_get(struct net *net, const Swarm__V1__Network *n, uint64_t *key,
+                                   struct sw_err *err);
 void net_instance_sweep(struct net *net);      /* remove the unused ones; from the wait timer */
 void net_instance_sweep_soon(struct net *net); /* one may have become unused */
 
@@ -439,7 +440,8 @@ void net_instance_sweep_soon(struct net *net); /* one may have become unused */
 void net_standalone_changed(const struct net *net, const struct net_attach *a);
 /** net_standalone_admit() - check that the node's description has room for the endpoints of @a,
  * which replace any that the container has. Return: 0; SW_E_EXHAUSTED. */
-int net_standalone_admit(const struct net *net, const struct net_attach *a, struct sw_err *err);
+[[nodiscard]] int net_standalone_admit(const struct net *net, const struct net_attach *a,
+                                       struct sw_err *err);
 /** net_standalone_resolve() - fill in the network keys and addresses that the managers have
  * assigned to @a. Return: whether all of its attachments are resolved. */
 bool net_standalone_resolve(const struct net *net, const struct net_attach *a);

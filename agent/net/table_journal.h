@@ -21,15 +21,15 @@
 
 /** table_journal_write() - replace the snapshot by the encoded NetworkTable in @table and remove the
  * journal. Creates @dir if necessary. */
-int table_journal_write(const char *dir, uint64_t key, const struct sw_buf *table,
-                        struct sw_err *err);
+[[nodiscard]] int table_journal_write(const char *dir, uint64_t key, const struct sw_buf *table,
+                                      struct sw_err *err);
 /** table_journal_append() - append the encoded NetworkTableDiff in @diff, and compact the journal if it
  * is then longer than the snapshot. After a failure, call table_journal_write() before appending again.
  * Return: also SW_E_NOT_FOUND if there is no snapshot, and the codes of table_journal_load(). */
-int table_journal_append(const char *dir, uint64_t key, const struct sw_buf *diff,
-                         struct sw_err *err);
+[[nodiscard]] int table_journal_append(const char *dir, uint64_t key, const struct sw_buf *diff,
+                                       struct sw_err *err);
 /** table_journal_remove() - delete the snapshot and the journal, if they exist. */
-int table_journal_remove(const char *dir, uint64_t key, struct sw_err *err);
+[[nodiscard]] int table_journal_remove(const char *dir, uint64_t key, struct sw_err *err);
 
 /**
  * table_journal_load() - read the snapshot and apply the journal
@@ -40,11 +40,11 @@ int table_journal_remove(const char *dir, uint64_t key, struct sw_err *err);
  * Return: also SW_E_NOT_FOUND if there is no snapshot; SW_E_CORRUPT or SW_E_INVALID if it is not a
  * valid table.
  */
-int table_journal_load(const char *dir, uint64_t key, struct replica **out, bool *has_journal,
-                       struct sw_err *err);
+[[nodiscard]] int table_journal_load(const char *dir, uint64_t key, struct replica **out,
+                                     bool *has_journal, struct sw_err *err);
 /** table_journal_replay() - apply the valid records of the file content @journal to @r, which holds the
  * table in @snapshot. Does no I/O. Return: 0 or -ENOMEM. */
-int table_journal_replay(struct replica *r, const struct sw_buf *snapshot,
-                         const struct sw_buf *journal, struct sw_err *err);
+[[nodiscard]] int table_journal_replay(struct replica *r, const struct sw_buf *snapshot,
+                                       const struct sw_buf *journal, struct sw_err *err);
 
 #endif

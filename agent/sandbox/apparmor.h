@@ -14,10 +14,10 @@ bool apparmor_is_enabled(void);
 /** apparmor_load_default() - load deploy/apparmor/swarm-default, replacing an earlier version.
  * Blocks while apparmor_parser runs, for up to 30 s. Return: 0; SW_E_UNSUPPORTED with the reason;
  * -errno. */
-int apparmor_load_default(struct sw_err *err);
+[[nodiscard]] int apparmor_load_default(struct sw_err *err);
 
 /** apparmor_provide() - check that @profile is loaded. The default profile is loaded if it is
  * missing. Return: 0, or a negative code with the profile's name and the reason. */
-int apparmor_provide(const char *profile, struct sw_err *err);
+[[nodiscard]] int apparmor_provide(const char *profile, struct sw_err *err);
 
 #endif

@@ -288,8 +288,8 @@ struct container_host_options {
  * @opts: copied
  * Return: 0; -ENOENT when the shim program or a needed cgroup controller is missing; -ENOMEM.
  */
-int container_host_new(struct container_host **out, struct uv_loop_s *loop,
-                       const struct container_host_options *opts, struct sw_err *err);
+[[nodiscard]] int container_host_new(struct container_host **out, struct uv_loop_s *loop,
+                                     const struct container_host_options *opts, struct sw_err *err);
 /** container_host_free() - all containers and logs of it must have been freed before. */
 void container_host_free(struct container_host *host);
 
@@ -302,7 +302,7 @@ void container_host_prioritize(const struct container_host *host, const char *na
 
 /** container_host_check() - check that swarm-shim can be started and that a cgroup can be created.
  * Blocks for about a millisecond. Return: 0; -errno. */
-int container_host_check(struct container_host *host, struct sw_err *err);
+[[nodiscard]] int container_host_check(struct container_host *host, struct sw_err *err);
 
 enum container_feature {
     CONTAINER_HAS_BLOCK_WEIGHT,
@@ -326,8 +326,10 @@ int container_host_cgroup_version(const struct container_host *host);
  * For the agent's start, after all container_adopt(): kills processes in unknown cgroups below the
  * parent and removes those cgroups. Directories are the caller's: it knows where bundles are.
  */
-int container_host_sweep(struct container_host *host, bool (*known)(const char *id, void *data),
-                         void (*done)(unsigned ended, void *data), void *data, struct sw_err *err);
+[[nodiscard]] int container_host_sweep(struct container_host *host,
+                                       bool (*known)(const char *id, void *data),
+                                       void (*done)(unsigned ended, void *data), void *data,
+                                       struct sw_err *err);
 
 /* ---- life ----------------------------------------------------------------------------------- */
 
@@ -380,13 +382,13 @@ struct container_events {
  * "bind": bind source path does not exist: /x`, `invalid capability: "FOO"`; SW_E_CONFLICT when a
  * shim still lives in this bundle; negative errno.
  */
-int container_create(struct container **out, struct container_host *host,
-                     const struct container_spec *spec, const struct container_events *events,
-                     struct sw_err *err);
+[[nodiscard]] int container_create(struct container **out, struct container_host *host,
+                                   const struct container_spec *spec,
+                                   const struct container_events *events, struct sw_err *err);
 
 /** container_start() - let it execute. CREATED only, else SW_E_CONFLICT. started or failed follows.
  */
-int container_start(struct container *c, struct sw_err *err);
+[[nodiscard]] int container_start(struct container *c, struct sw_err *err);
 
 /**
  * container_adopt() - after a restart of the agent: find the container of a bundle again
@@ -397,8 +399,9 @@ int container_start(struct container *c, struct sw_err *err);
  * processes has been killed then).
  * Return: 0; SW_E_NOT_FOUND when no container was ever created in this bundle; negative errno.
  */
-int container_adopt(struct container **out, struct container_host *host, const char *id,
-                    const char *bundle, const struct container_events *events, struct sw_err *err);
+[[nodiscard]] int container_adopt(struct container **out, struct container_host *host,
+                                  const char *id, const char *bundle,
+                                  const struct container_events *events, struct sw_err *err);
 
 /** container_free() - forget it; the container itself lives on. Streams and execs are closed. */
 void container_free(struct container *c);
@@ -412,7 +415,7 @@ pid_t container_shim_pid(const struct container *c);
  * container_signal() - send @signo to the container's first process
  * Return: 0; SW_E_CONFLICT "Container <id> is not running".
  */
-int container_signal(struct container *c, int signo, struct sw_err *err);
+[[nodiscard]] int container_signal(struct container *c, int signo, struct sw_err *err);
 
 /**
  * container_stop() - stop signal, after the grace period SIGKILL; exited follows
@@ -423,7 +426,8 @@ int container_signal(struct container *c, int signo, struct sw_err *err);
  * shorter remaining grace wins. A CREATED container is ended at once (exited, started = false).
  * Return: 0; SW_E_NOT_MODIFIED when it is dead already.
  */
-int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_err *err);
+[[nodiscard]] int container_stop(struct container *c, int signo, int64_t grace_ms,
+                                 struct sw_err *err);
 
 /**
  * container_set_lease() - let the shim stop the container unless this is called again in time
@@ -431,21 +435,23 @@ int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_e
  *
  * Return: 0; SW_E_CONFLICT if it has ended.
  */
-int container_set_lease(struct container *c, int64_t stop_at_ns, int64_t kill_at_ns,
-                        struct sw_err *err);
+[[nodiscard]] int container_set_lease(struct container *c, int64_t stop_at_ns, int64_t kill_at_ns,
+                                      struct sw_err *err);
 
-int container_resize(struct container *c, unsigned rows, unsigned cols, struct sw_err *err);
+[[nodiscard]] int container_resize(struct container *c, unsigned rows, unsigned cols,
+                                   struct sw_err *err);
 
 /** container_pause() - freeze or thaw; @done fires once. SW_E_CONFLICT unless RUNNING. */
-int container_pause(struct container *c, bool pause, void (*done)(int status, void *data),
-                    void *data, struct sw_err *err);
+[[nodiscard]] int container_pause(struct container *c, bool pause,
+                                  void (*done)(int status, void *data), void *data,
+                                  struct sw_err *err);
 /** container_is_paused() - also true for an adopted container that an earlier swarmd paused. */
 bool container_is_paused(const struct container *c);
 
 /** container_update() - change limits of a living container (docker update): what is 0 or NULL
  * stays as it is, -1 takes a limit away. */
-int container_update(struct container *c, const struct container_resources *res,
-                     struct sw_err *err);
+[[nodiscard]] int container_update(struct container *c, const struct container_resources *res,
+                                   struct sw_err *err);
 
 struct container_port {
     bool udp;
@@ -463,12 +469,13 @@ struct container_port {
  *
  * Return: 0 or a negative code.
  */
-int container_proxy(struct container *c, int fd, const struct container_port *to,
-                    struct sw_err *err);
+[[nodiscard]] int container_proxy(struct container *c, int fd, const struct container_port *to,
+                                  struct sw_err *err);
 
 /** container_set_hosts() - new text of /etc/hosts (addresses are known after created). */
-int container_set_hosts(struct container *c, const char *text, struct sw_err *err);
-int container_set_resolv_conf(struct container *c, const char *text, struct sw_err *err);
+[[nodiscard]] int container_set_hosts(struct container *c, const char *text, struct sw_err *err);
+[[nodiscard]] int container_set_resolv_conf(struct container *c, const char *text,
+                                            struct sw_err *err);
 
 /**
  * container_remove() - end and remove all of a container except the bundle directory's own entry
@@ -480,9 +487,9 @@ int container_set_resolv_conf(struct container *c, const char *text, struct sw_e
  * container_host_options.dir or when much waits there, before @done. Works after a crash of the
  * shim and twice.
  */
-int container_remove(struct container_host *host, const char *id, const char *bundle,
-                     void (*done)(int status, const struct sw_err *err, void *data), void *data,
-                     struct sw_err *err);
+[[nodiscard]] int container_remove(struct container_host *host, const char *id, const char *bundle,
+                                   void (*done)(int status, const struct sw_err *err, void *data),
+                                   void *data, struct sw_err *err);
 
 /* ---- numbers -------------------------------------------------------------------------------- */
 
@@ -500,7 +507,8 @@ struct container_stats {
 };
 
 /** container_stats() - read the cgroup; some tens of microseconds. SW_E_CONFLICT when dead. */
-int container_stats(struct container *c, struct container_stats *out, struct sw_err *err);
+[[nodiscard]] int container_stats(struct container *c, struct container_stats *out,
+                                  struct sw_err *err);
 
 struct cgroup;
 /** container_cgroup() - borrowed. Another thread may pass a copy of it to cgroup_stats(). */
@@ -514,7 +522,7 @@ bool container_has_oom_kills(const struct container *c);
  * container_pids() - processes of the container, host pids, in the order of the kernel
  * @out: returned, release with sw_free(); @n entries
  */
-int container_pids(struct container *c, pid_t **out, size_t *n, struct sw_err *err);
+[[nodiscard]] int container_pids(struct container *c, pid_t **out, size_t *n, struct sw_err *err);
 
 /* ---- streams: attach and exec --------------------------------------------------------------- */
 
@@ -546,14 +554,15 @@ struct container_attach_options {
  * take its output for 10 s is cut off, unless it is lossless.
  * Return: 0; SW_E_CONFLICT when dead; negative errno.
  */
-int container_attach(struct container_stream **out, struct container *c,
-                     const struct container_attach_options *opts,
-                     const struct container_stream_events *events, struct sw_err *err);
+[[nodiscard]] int container_attach(struct container_stream **out, struct container *c,
+                                   const struct container_attach_options *opts,
+                                   const struct container_stream_events *events,
+                                   struct sw_err *err);
 
 /** container_stream_write() - to the process's stdin; copied. Keep container_stream_queued() small:
  * write on after drained. Return: 0; -EPIPE when its input is closed; -ENOMEM. */
-int container_stream_write(struct container_stream *s, const void *p, size_t len,
-                           struct sw_err *err);
+[[nodiscard]] int container_stream_write(struct container_stream *s, const void *p, size_t len,
+                                         struct sw_err *err);
 size_t container_stream_queued(const struct container_stream *s);
 /** container_stream_shutdown() - end of input, after what is queued. */
 void container_stream_shutdown(struct container_stream *s);
@@ -591,18 +600,19 @@ struct container_exec_events {
  * container_exec() - run a further process inside; health checks and docker exec
  * Return: 0, started or failed follows; SW_E_CONFLICT "Container <id> is not running".
  */
-int container_exec(struct container_exec **out, struct container *c,
-                   const struct container_exec_options *opts,
-                   const struct container_exec_events *events, struct sw_err *err);
-int container_exec_write(struct container_exec *x, const void *p, size_t len, struct sw_err *err);
+[[nodiscard]] int container_exec(struct container_exec **out, struct container *c,
+                                 const struct container_exec_options *opts,
+                                 const struct container_exec_events *events, struct sw_err *err);
+[[nodiscard]] int container_exec_write(struct container_exec *x, const void *p, size_t len,
+                                       struct sw_err *err);
 size_t container_exec_queued(const struct container_exec *x);
 void container_exec_shutdown(struct container_exec *x);
 void container_exec_pause(struct container_exec *x, bool pause);
-int container_exec_resize(struct container_exec *x, unsigned rows, unsigned cols,
-                          struct sw_err *err);
+[[nodiscard]] int container_exec_resize(struct container_exec *x, unsigned rows, unsigned cols,
+                                        struct sw_err *err);
 /** container_exec_signal() - send @signo to the process and to the rest of its process group.
  * Return: 0; SW_E_CONFLICT if it has not started yet or has exited. */
-int container_exec_signal(struct container_exec *x, int signo, struct sw_err *err);
+[[nodiscard]] int container_exec_signal(struct container_exec *x, int signo, struct sw_err *err);
 /** container_exec_free() - forget it; no event follows. The process goes on without stdio; end it
  * with container_exec_signal() before, if it should not. */
 void container_exec_free(struct container_exec *x);
@@ -631,8 +641,9 @@ struct container_log_entry {
  * @bundle: copied
  * Return: 0 also when there is no log yet; negative errno.
  */
-int container_log_open(struct container_log **out, struct container_host *host, const char *bundle,
-                       const struct container_log_options *opts, struct sw_err *err);
+[[nodiscard]] int container_log_open(struct container_log **out, struct container_host *host,
+                                     const char *bundle, const struct container_log_options *opts,
+                                     struct sw_err *err);
 
 /**
  * container_log_next() - ask for the next entries; one call may be outstanding
@@ -655,7 +666,7 @@ void container_log_close(struct container_log *log);
  * Paths below it must be opened with inroot_open() (inroot.h), never by name.
  * Return: descriptor (O_PATH, close-on-exec) >= 0, owned by the caller; negative errno.
  */
-int container_root_open(struct container *c, struct sw_err *err);
+[[nodiscard]] int container_root_open(struct container *c, struct sw_err *err);
 /**
  * container_root_mount() - like container_root_open(), for a container that is not running
  * @lease: returned on success; a descriptor that must stay open while the root is in use
@@ -664,8 +675,9 @@ int container_root_open(struct container *c, struct sw_err *err);
  * descriptor. May be called on any thread. It can block on an unresponsive file server, so do not
  * call it on the event loop.
  */
-int container_root_mount(const struct container_spec *spec, const struct userns_map *ids,
-                         int *lease, struct sw_err *err);
+[[nodiscard]] int container_root_mount(const struct container_spec *spec,
+                                       const struct userns_map *ids, int *lease,
+                                       struct sw_err *err);
 /**
  * container_root_close() - close descriptors that refer to a container's root, without blocking
  * @fds: owned; a new thread closes them in this order and skips negative ones

@@ -38,10 +38,10 @@ struct container {
 };
 
 /** container_send() - @req: as for wire_add_request(). @fds: owned. */
-int container_send(struct container *c, ProtobufCMessage *req, const int *fds, size_t n_fds,
-                   struct sw_err *err);
+[[nodiscard]] int container_send(struct container *c, ProtobufCMessage *req, const int *fds,
+                                 size_t n_fds, struct sw_err *err);
 /** container_not_running() - fills @err with Docker's text. Return: SW_E_CONFLICT. */
-int container_not_running(const struct container *c, struct sw_err *err);
+[[nodiscard]] int container_not_running(const struct container *c, struct sw_err *err);
 /** container_set_paused() - record that a pause begins or ends. All holds on it are lost. */
 void container_set_paused(struct container *c, bool paused);
 /* container_exec.c: an event of an exec; and the end of the shim for all of them. */

@@ -27,13 +27,13 @@ struct fdio_events {
  * fdio_new() - @fd: owned, made non-blocking, also on failure
  * @reads: false for one that is only written; it then ends when the other side closes
  */
-int fdio_new(struct fdio **out, struct uv_loop_s *loop, int fd, bool reads,
-             const struct fdio_events *events, struct sw_err *err);
+[[nodiscard]] int fdio_new(struct fdio **out, struct uv_loop_s *loop, int fd, bool reads,
+                           const struct fdio_events *events, struct sw_err *err);
 void fdio_free(struct fdio *io); /* NULL is fine; what is queued is lost */
 /** fdio_write() - copied. @fds: @n_fds descriptors that go with it, duplicated by the kernel when
  * it is sent; at most FDIO_FDS, closed here afterwards. Return: 0, -EPIPE after an end, -ENOMEM. */
-int fdio_write(struct fdio *io, const void *p, size_t len, const int *fds, size_t n_fds,
-               struct sw_err *err);
+[[nodiscard]] int fdio_write(struct fdio *io, const void *p, size_t len, const int *fds,
+                             size_t n_fds, struct sw_err *err);
 #define FDIO_FDS 3
 size_t fdio_queued(const struct fdio *io);
 /** fdio_shutdown() - after what is queued: end of output (socket) or close (anything else). */

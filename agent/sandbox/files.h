@@ -17,7 +17,7 @@
  * syscalls: fsopen, fsconfig, fsmount, fchown, fchmod
  * Return: 0 or -errno.
  */
-int files_mount(const struct container_spec *spec, int *out, struct sw_err *err);
+[[nodiscard]] int files_mount(const struct container_spec *spec, int *out, struct sw_err *err);
 
 /**
  * files_rewrite() - replace the contents of a created or running container's files
@@ -28,7 +28,7 @@ int files_mount(const struct container_spec *spec, int *out, struct sw_err *err)
  *
  * Return: 0; -errno.
  */
-int files_rewrite(const struct container *c, const struct container_file *files, size_t n,
-                  struct sw_err *err);
+[[nodiscard]] int files_rewrite(const struct container *c, const struct container_file *files,
+                                size_t n, struct sw_err *err);
 
 #endif

@@ -45,27 +45,29 @@ struct container_host {
  *
  * syscalls: vfork, execve
  */
-int host_spawn(struct container_host *host, const char *bundle, int control, int files, pid_t *pid,
-               struct sw_err *err);
+[[nodiscard]] int host_spawn(struct container_host *host, const char *bundle, int control,
+                             int files, pid_t *pid, struct sw_err *err);
 void host_reap(struct container_host *host, pid_t pid);
 /** host_cgroup() - the cgroup of container @id, or of the parent if @id is "". */
-int host_cgroup(const struct container_host *host, const char *id, struct cgroup *out,
-                struct sw_err *err);
+[[nodiscard]] int host_cgroup(const struct container_host *host, const char *id, struct cgroup *out,
+                              struct sw_err *err);
 /** host_cgroup_of() - like host_cgroup(), but uses the cgroup parent recorded in the bundle
  * @dir. */
-int host_cgroup_of(const struct container_host *host, const char *id, int dir, struct cgroup *out,
-                   struct sw_err *err);
+[[nodiscard]] int host_cgroup_of(const struct container_host *host, const char *id, int dir,
+                                 struct cgroup *out, struct sw_err *err);
 /** host_filter() - Docker's default filter for a set of capabilities. @out: borrowed until the next
  * call. */
-int host_filter(struct container_host *host, uint64_t capabilities, const struct sw_buf **out,
-                struct sw_err *err);
+[[nodiscard]] int host_filter(struct container_host *host, uint64_t capabilities,
+                              const struct sw_buf **out, struct sw_err *err);
 
 /** host_init_isolation() - look up the IDs for @remap and load the default AppArmor profile.
  * Return: 0, or an error of subid_find(). */
-int host_init_isolation(struct container_host *host, const char *remap, struct sw_err *err);
+[[nodiscard]] int host_init_isolation(struct container_host *host, const char *remap,
+                                      struct sw_err *err);
 /** host_isolation() - the ID mapping and AppArmor profile for a container with @spec. Return: 0, or
  * a negative code if this node cannot provide them. */
-int host_isolation(const struct container_host *host, const struct container_spec *spec,
-                   struct container_isolation *out, struct sw_err *err);
+[[nodiscard]] int host_isolation(const struct container_host *host,
+                                 const struct container_spec *spec, struct container_isolation *out,
+                                 struct sw_err *err);
 
 #endif

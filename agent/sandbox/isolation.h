@@ -19,11 +19,13 @@ bool container_host_has_apparmor(const struct container_host *host);
 
 /** container_ids() - the ID mapping that a container with @spec would get now. Return: 0, or an
  * error of subid_find(). */
-int container_ids(const struct container_host *host, const struct container_spec *spec,
-                  struct userns_map *out, struct sw_err *err);
+[[nodiscard]] int container_ids(const struct container_host *host,
+                                const struct container_spec *spec, struct userns_map *out,
+                                struct sw_err *err);
 
 /** container_isolation_of() - the isolation that the container in @bundle was last created with,
  * regardless of the node's current settings. Return: 0 or SW_E_NOT_FOUND. */
-int container_isolation_of(const char *bundle, struct container_isolation *out, struct sw_err *err);
+[[nodiscard]] int container_isolation_of(const char *bundle, struct container_isolation *out,
+                                         struct sw_err *err);
 
 #endif

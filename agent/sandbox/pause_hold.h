@@ -18,7 +18,7 @@ enum pause_hold_state {
 
 /** pause_hold_take() - begin to freeze @c, unless it is paused already. @token identifies this pause,
  * also among the sandboxes of one container. Return: 0; as container_pause(); -errno. */
-int pause_hold_take(struct container *c, uint64_t *token, struct sw_err *err);
+[[nodiscard]] int pause_hold_take(struct container *c, uint64_t *token, struct sw_err *err);
 
 /** pause_hold_state() - the state of the pause @token, by the container's cgroup. */
 enum pause_hold_state pause_hold_state(const struct container *c, uint64_t token);

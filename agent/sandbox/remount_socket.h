@@ -18,7 +18,7 @@
  * Return: the number of mounts that were replaced; -errno.
  * syscalls: unshare, setns, open_tree, mount_setattr, umount2, move_mount
  */
-int container_remount_socket(const char *bundle, int mount_ns, const char *path,
-                             struct sw_err *err);
+[[nodiscard]] int container_remount_socket(const char *bundle, int mount_ns, const char *path,
+                                           struct sw_err *err);
 
 #endif

@@ -13,6 +13,6 @@
  * Return: the clone's root directory, to be closed with container_root_close(); -errno.
  * syscalls: setns, open_tree, mount_setattr
  */
-int container_root_writable(int pid, struct sw_err *err);
+[[nodiscard]] int container_root_writable(int pid, struct sw_err *err);
 
 #endif

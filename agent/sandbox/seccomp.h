@@ -18,8 +18,8 @@
  * @flags: returned, may be NULL: the SECCOMP_FILTER_FLAG_* to load the program with
  * Return: 0; SW_E_INVALID for a bad profile; -errno. Takes a few milliseconds.
  */
-int seccomp_compile(const char *json, uint64_t capabilities, struct sw_buf *out, uint32_t *flags,
-                    struct sw_err *err);
+[[nodiscard]] int seccomp_compile(const char *json, uint64_t capabilities, struct sw_buf *out,
+                                  uint32_t *flags, struct sw_err *err);
 
 extern const char seccomp_default_json[]; /* deploy/seccomp/default.json */
 

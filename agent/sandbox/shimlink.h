@@ -19,16 +19,16 @@ struct shimlink_events {
 };
 
 /** shimlink_new() - @fd: owned, also on failure */
-int shimlink_new(struct shimlink **out, struct uv_loop_s *loop, int fd,
-                 const struct shimlink_events *events, struct sw_err *err);
+[[nodiscard]] int shimlink_new(struct shimlink **out, struct uv_loop_s *loop, int fd,
+                               const struct shimlink_events *events, struct sw_err *err);
 void shimlink_free(struct shimlink *l); /* NULL is fine */
 /** shimlink_send() - @req: as for wire_add_request(). @fds: owned, at most FDIO_FDS */
-int shimlink_send(struct shimlink *l, ProtobufCMessage *req, const int *fds, size_t n_fds,
-                  struct sw_err *err);
+[[nodiscard]] int shimlink_send(struct shimlink *l, ProtobufCMessage *req, const int *fds,
+                                size_t n_fds, struct sw_err *err);
 /** shimlink_peer() - the process at the other end of a link from shimlink_connect(); 0 on error. */
 pid_t shimlink_peer(const struct shimlink *l);
 /** shimlink_connect() - connect to the socket in the bundle @dir.
  * Return: descriptor; -ENOENT, -ECONNREFUSED when no shim listens; -errno. */
-int shimlink_connect(int dir);
+[[nodiscard]] int shimlink_connect(int dir);
 
 #endif

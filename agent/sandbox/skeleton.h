@@ -12,6 +12,6 @@
 #include "common/base/err.h"
 
 /** skeleton_make() - make the layer at @path; what is there already stays. Return: 0 or -errno. */
-int skeleton_make(const char *path, struct sw_err *err);
+[[nodiscard]] int skeleton_make(const char *path, struct sw_err *err);
 
 #endif

@@ -14,10 +14,10 @@ struct container_host;
  * @dir: descriptor of the bundle
  * Return: 0; SW_E_INVALID in Docker's words; -errno.
  */
-int spec_write(struct container_host *host, const struct container_spec *spec, int dir,
-               struct sw_err *err);
+[[nodiscard]] int spec_write(struct container_host *host, const struct container_spec *spec,
+                             int dir, struct sw_err *err);
 /** spec_file() - replace the contents, not the inode: containers have it mounted. */
-int spec_file(int dir, const char *name, const char *text, struct sw_err *err);
+[[nodiscard]] int spec_file(int dir, const char *name, const char *text, struct sw_err *err);
 /** spec_is_of_this_boot() - whether the container was created since the machine last booted. */
 bool spec_is_of_this_boot(const struct container_host *host, const char *bundle);
 

@@ -26,11 +26,11 @@ char *spec_text(const char *s);
 char **spec_texts(const char *const *list, size_t *n);
 
 /** spec_put_devices() - add the device nodes to create and the cgroup rules that allow them. */
-int spec_put_devices(struct spec_scratch *s, const struct container_spec *spec,
-                     Swarm__V1__ShimSpec *m, struct sw_err *err);
+[[nodiscard]] int spec_put_devices(struct spec_scratch *s, const struct container_spec *spec,
+                                   Swarm__V1__ShimSpec *m, struct sw_err *err);
 /** spec_put_resources() - convert the resource limits; @out is the message's "resources" field. */
-int spec_put_resources(struct spec_scratch *s, const struct container_resources *in,
-                       Swarm__V1__ShimResources *out, struct sw_err *err);
+[[nodiscard]] int spec_put_resources(struct spec_scratch *s, const struct container_resources *in,
+                                     Swarm__V1__ShimResources *out, struct sw_err *err);
 
 /** spec_path_depth() - the number of components of the absolute @path, by which mounts are ordered. */
 size_t spec_path_depth(const char *path);

@@ -15,6 +15,7 @@ struct spec_tmpfs {
 };
 
 /** spec_tmpfs_parse() - Docker's defaults are noexec,nosuid,nodev and mode 1777. */
-int spec_tmpfs_parse(const struct container_mount *m, struct spec_tmpfs *out, struct sw_err *err);
+[[nodiscard]] int spec_tmpfs_parse(const struct container_mount *m, struct spec_tmpfs *out,
+                                   struct sw_err *err);
 
 #endif

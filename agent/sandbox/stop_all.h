@@ -20,13 +20,14 @@
  *
  * Return: the number of containers that were running; negative if @bundles cannot be read.
  */
-int container_stop_all(const char *bundles, const char *cgroup_parent, int64_t limit_ms,
-                       struct sw_err *err);
+[[nodiscard]] int container_stop_all(const char *bundles, const char *cgroup_parent,
+                                     int64_t limit_ms, struct sw_err *err);
 
 /** container_each_shim() - visit the containers in @bundles whose shims are running, without waiting for
  * them. Return: 0; negative if @bundles cannot be read. */
-int container_each_shim(const char *bundles, void (*visit)(void *arg, const char *id, pid_t shim),
-                        void *arg, struct sw_err *err);
+[[nodiscard]] int container_each_shim(const char *bundles,
+                                      void (*visit)(void *arg, const char *id, pid_t shim),
+                                      void *arg, struct sw_err *err);
 
 /**
  * container_kill_users() - send SIGKILL to all processes of the containers that mount a subdirectory of
@@ -37,7 +38,7 @@ int container_each_shim(const char *bundles, void (*visit)(void *arg, const char
  *
  * Return: 0; -errno if a container may have been missed.
  */
-int container_kill_users(const char *bundles, const char *cgroup_parent, dev_t device,
-                         struct sw_err *err);
+[[nodiscard]] int container_kill_users(const char *bundles, const char *cgroup_parent, dev_t device,
+                                       struct sw_err *err);
 
 #endif

@@ -15,6 +15,7 @@
  *
  * Return: 0; SW_E_INVALID with the file, line and cause; -errno.
  */
-int subid_find(const char *remap, const char *etc, struct userns_map *out, struct sw_err *err);
+[[nodiscard]] int subid_find(const char *remap, const char *etc, struct userns_map *out,
+                             struct sw_err *err);
 
 #endif

@@ -18,8 +18,8 @@ struct volume_found {
 
 /** volume_claim_check() - may a task with @claim use @found, or create the volume? The claim of
  * a folder always passes. Return: 0; SW_E_PRECONDITION, with a message for the task's status. */
-int volume_claim_check(const Swarm__V1__VolumeClaim *claim, const struct volume_found *found,
-                       struct sw_err *err);
+[[nodiscard]] int volume_claim_check(const Swarm__V1__VolumeClaim *claim,
+                                     const struct volume_found *found, struct sw_err *err);
 
 /** volume_claim_apply() - give @identity the token and the slot of @claim, unless that token is 0.
  * Return: whether @identity has changed. */
@@ -30,6 +30,7 @@ bool volume_claim_apply(const Swarm__V1__VolumeClaim *claim, Swarm__V1__VolumeId
 void volume_claim_set_token(Swarm__V1__VolumeIdentity *identity, uint64_t token);
 
 /** volume_claim_refuse_moved() - describe a volume that is now on @hostname. Return: SW_E_PRECONDITION. */
-int volume_claim_refuse_moved(const char *name, const char *hostname, struct sw_err *err);
+[[nodiscard]] int volume_claim_refuse_moved(const char *name, const char *hostname,
+                                            struct sw_err *err);
 
 #endif

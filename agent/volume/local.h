@@ -65,10 +65,11 @@ bool local_volume_has_options(const struct local_volume *v, Swarm__V1__Label *co
 
 /** local_volume_create() - as volume_create(), but never pending, and accepts any existing volume.
  * @out: as from local_volume_find(). */
-int local_volume_create(struct volumes *all, const struct volume_wish *w,
-                        const struct local_volume **out, struct sw_err *err);
+[[nodiscard]] int local_volume_create(struct volumes *all, const struct volume_wish *w,
+                                      const struct local_volume **out, struct sw_err *err);
 /** local_volume_remove() - as volume_remove(), but never pending. The files are deleted in the background. */
-int local_volume_remove(struct volumes *all, const char *name, bool force, struct sw_err *err);
+[[nodiscard]] int local_volume_remove(struct volumes *all, const char *name, bool force,
+                                      struct sw_err *err);
 /** local_volume_is_removable() - true if no container, move or conversion uses the volume @name. */
 bool local_volume_is_removable(const struct volumes *all, const char *name);
 /** local_volume_remove_unwritten() - try to remove and free @v, and tell the leader that it had no data. */

@@ -43,13 +43,13 @@ typedef void volume_move_done(void *arg, const struct sw_err *err);
  * Return: 0, and @done will be called; SW_E_INVALID for a bad name; SW_E_UNAVAILABLE if another move
  * still reserves a name; SW_E_CONFLICT if RECEIVING finds any other volume of that name; -errno.
  */
-int volume_move_enter(struct volumes *all, const Swarm__V1__VolumeMoveState *next,
-                      volume_move_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int volume_move_enter(struct volumes *all, const Swarm__V1__VolumeMoveState *next,
+                                    volume_move_done *done, void *arg, struct sw_err *err);
 
 /** volume_move_remove() - delete the volumes of the move @id, which must be FROZEN, even if stopped
  * containers refer to them. The names stay reserved. The hostname @target (borrowed) is recorded for
  * volume_check_not_moved_away(). Return: 0, and @done will be called; -errno. */
-int volume_move_remove(struct volumes *all, uint64_t id, const char *target, volume_move_done *done,
-                       void *arg, struct sw_err *err);
+[[nodiscard]] int volume_move_remove(struct volumes *all, uint64_t id, const char *target,
+                                     volume_move_done *done, void *arg, struct sw_err *err);
 
 #endif

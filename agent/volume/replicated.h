@@ -31,7 +31,7 @@ struct volume_replica {
 
 /** volume_replica_check_usable() - may v->path be opened now? It can freeze later, so only other threads
  * and processes may read below it. Return: 0; SW_E_PRECONDITION on the standby; SW_E_UNAVAILABLE. */
-int volume_replica_check_usable(const struct volume_replica *v, struct sw_err *err);
+[[nodiscard]] int volume_replica_check_usable(const struct volume_replica *v, struct sw_err *err);
 
 /** volume_replica_publish() - add @v as the volume @name (copied), or announce that it has changed. @v is
  * borrowed until volume_replica_unpublish(). Its base is zeroed before the first call. */
@@ -44,6 +44,7 @@ bool volume_replica_is_acquired(const struct volumes *all, const char *name);
 /** volume_remove_converted() - remove the local volume @name, whose containers now get the replicated one.
  * It is not reported as removed by a user, which would let the tasks of a restored store start empty.
  * Return: 0; -errno. */
-int volume_remove_converted(struct volumes *all, const char *name, struct sw_err *err);
+[[nodiscard]] int volume_remove_converted(struct volumes *all, const char *name,
+                                          struct sw_err *err);
 
 #endif

@@ -13,10 +13,12 @@
 /** restore_path_check() - check that restore_path_move() can work. @to may be NULL, to check only @from.
  * Return: 0; RESTORE_PATH_EXISTS if @to has the path; SW_E_NOT_FOUND if @from lacks it; SW_E_CONFLICT if
  * one of its parents in @to is not a directory; SW_E_INVALID if it is not a clean path; -errno. */
-int restore_path_check(const char *from, const char *to, const char *path, struct sw_err *err);
+[[nodiscard]] int restore_path_check(const char *from, const char *to, const char *path,
+                                     struct sw_err *err);
 
 /** restore_path_move() - with one rename, put @path into @to, along with the parents that @to lacks. If
  * @to has the path, the two are exchanged. Return: as restore_path_check(). */
-int restore_path_move(const char *from, const char *to, const char *path, struct sw_err *err);
+[[nodiscard]] int restore_path_move(const char *from, const char *to, const char *path,
+                                    struct sw_err *err);
 
 #endif

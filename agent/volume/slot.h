@@ -12,10 +12,11 @@ bool volumes_can_take_from(const struct volumes *all, const char *dir);
  * @record: borrowed; it has the labels and the identity, which gets a new ID if it has none
  *
  * Return: 0; SW_E_CONFLICT if a move or another driver has the name; -errno. On failure, @dir was not moved. */
-int volume_take_named(struct volumes *all, const char *name, const char *dir,
-                      const Swarm__V1__VolumeRecord *record, struct sw_err *err);
+[[nodiscard]] int volume_take_named(struct volumes *all, const char *name, const char *dir,
+                                    const Swarm__V1__VolumeRecord *record, struct sw_err *err);
 /** volume_set_aside() - rename the local volume @name to @aside, with a new identity. No running container may
  * have it. Return: as volume_take_named(). */
-int volume_set_aside(struct volumes *all, const char *name, const char *aside, struct sw_err *err);
+[[nodiscard]] int volume_set_aside(struct volumes *all, const char *name, const char *aside,
+                                   struct sw_err *err);
 
 #endif

@@ -20,20 +20,22 @@ struct volume_staging; /* opaque */
  * files and @replace is false; SW_E_PRECONDITION if its "_data" is a symbolic link or a mount point;
  * -errno.
  */
-int volume_staging_new(struct volume_staging **out, struct volumes *all, const char *name,
-                       bool replace, struct sw_err *err);
+[[nodiscard]] int volume_staging_new(struct volume_staging **out, struct volumes *all,
+                                     const char *name, bool replace, struct sw_err *err);
 
 /** volume_staging_new_for() - likewise. If the commit creates the volume, it gets the labels of @w (borrowed). */
-int volume_staging_new_for(struct volume_staging **out, struct volumes *all,
-                           const struct volume_wish *w, bool replace, struct sw_err *err);
+[[nodiscard]] int volume_staging_new_for(struct volume_staging **out, struct volumes *all,
+                                         const struct volume_wish *w, bool replace,
+                                         struct sw_err *err);
 
 /** volume_check_replaceable() - the checks of volume_staging_new() with @replace, and no change. */
-int volume_check_replaceable(struct volumes *all, const char *name, struct sw_err *err);
+[[nodiscard]] int volume_check_replaceable(struct volumes *all, const char *name,
+                                           struct sw_err *err);
 
 /** volume_staging_new_converted() - like volume_staging_new(), for the new local volume @w (borrowed), which gets the
  * files of a replicated one and may have its name. Return: 0; SW_E_INVALID; SW_E_CONFLICT if it exists; -errno. */
-int volume_staging_new_converted(struct volume_staging **out, struct volumes *all,
-                                 const struct volume_wish *w, struct sw_err *err);
+[[nodiscard]] int volume_staging_new_converted(struct volume_staging **out, struct volumes *all,
+                                               const struct volume_wish *w, struct sw_err *err);
 
 /** volume_staging_path() - the directory to write the files to. Borrowed. */
 const char *volume_staging_path(const struct volume_staging *s);
@@ -41,7 +43,7 @@ const char *volume_staging_path(const struct volume_staging *s);
 /** volume_staging_commit() - make the staged files those of the volume. The caller has synced them,
  * and afterwards waits with volumes_wait_saved() and for the syncer. A container that has the volume mounted keeps seeing the old
  * files. Return: as volume_staging_new(); after a failure the volume is unchanged. */
-int volume_staging_commit(struct volume_staging *s, struct sw_err *err);
+[[nodiscard]] int volume_staging_commit(struct volume_staging *s, struct sw_err *err);
 
 /** volume_staging_free() - delete in the background what is left: the staged files, or after a commit
  * the old ones. */
@@ -63,9 +65,11 @@ char *volume_temporary_path_in(const char *dir);
  * No container may have it mounted. It cannot be used until a restore or an import has given it new files, so
  * that no program takes it for a new volume. Return: as volume_staging_new().
  */
-int volume_discard_files(struct volumes *all, const char *name, char **old, struct sw_err *err);
+[[nodiscard]] int volume_discard_files(struct volumes *all, const char *name, char **old,
+                                       struct sw_err *err);
 /** volume_check_not_discarded() - Return: 0; SW_E_CONFLICT if the volume @name waits for those files. */
-int volume_check_not_discarded(const struct volumes *all, const char *name, struct sw_err *err);
+[[nodiscard]] int volume_check_not_discarded(const struct volumes *all, const char *name,
+                                             struct sw_err *err);
 
 struct volume_restore {             /* borrowed */
     struct volume_staging *staging; /* with @replace; it can only be freed afterwards */
@@ -77,30 +81,33 @@ struct volume_restore {             /* borrowed */
 
 /** volume_check_restore_path() - check beforehand that volumes_restore() can restore @path from @s.
  * Return: as restore_path_check(); SW_E_CONFLICT for a replicated volume. */
-int volume_check_restore_path(const struct volume_staging *s, const char *path, struct sw_err *err);
+[[nodiscard]] int volume_check_restore_path(const struct volume_staging *s, const char *path,
+                                            struct sw_err *err);
 
 /** volume_prepare_restore() - write what the restore @id needs on the disk, and leave the volume's files unchanged.
  * Wait for the syncer before volumes_restore(). volume_staging_free() undoes it. Return: as volume_staging_new(). */
-int volume_prepare_restore(const struct volume_restore *r, const char *id, struct sw_err *err);
+[[nodiscard]] int volume_prepare_restore(const struct volume_restore *r, const char *id,
+                                         struct sw_err *err);
 
 /** volumes_restore() - like volume_staging_commit() for @n prepared volumes, but the files that each has are kept as a
  * new volume "NAME.replaced-TIME". Return: as volume_staging_new(). */
-int volumes_restore(const struct volume_restore *list, size_t n, struct sw_err *err);
+[[nodiscard]] int volumes_restore(const struct volume_restore *list, size_t n, struct sw_err *err);
 
 /** volume_replaced_by_copy() - the volume that has the files of @name, if its driver replaces them with
  * replace_files(). Return: NULL if the functions above apply. */
 const struct volume *volume_replaced_by_copy(const struct volumes *all, const char *name);
 /** volume_check_restore_by_copy() - Return: 0 if @v is usable, and the node has room for a copy of its files. */
-int volume_check_restore_by_copy(const struct volumes *all, const struct volume *v,
-                                 struct sw_err *err);
+[[nodiscard]] int volume_check_restore_by_copy(const struct volumes *all, const struct volume *v,
+                                               struct sw_err *err);
 /** volume_is_incomplete() - whether such a volume @v, which may be NULL, has no files and can take new ones now. */
 bool volume_is_incomplete(const struct volume *v);
 /** volume_bytes_to_keep() - get the size of that copy. Return: 0; as volume_files(); -errno. */
-int volume_bytes_to_keep(const struct volume *v, uint64_t *bytes, struct sw_err *err);
+[[nodiscard]] int volume_bytes_to_keep(const struct volume *v, uint64_t *bytes, struct sw_err *err);
 /** volume_restore_by_copy() - replace_files(), with the present files kept as by volumes_restore(). @hostname: of
  * this node. Return: 0; < 0 without files.done(). */
-int volume_restore_by_copy(struct volumes *all, const struct volume *v, const char *hostname,
-                           struct volume_replacement files, struct sw_err *err);
+[[nodiscard]] int volume_restore_by_copy(struct volumes *all, const struct volume *v,
+                                         const char *hostname, struct volume_replacement files,
+                                         struct sw_err *err);
 /** volume_kept_by_copy() - the volume with the files that @v had before its last restore, even an incomplete one.
  * Return: its name; "HOSTNAME/NAME" unless this node has it; "" if there is none. Release with sw_free(). */
 char *volume_kept_by_copy(const struct volumes *all, const struct volume *v);

@@ -20,7 +20,7 @@ struct volume_staging {
 };
 
 /** volume_staging_check() - may the volume get the files? Return: as volume_staging_new(). */
-int volume_staging_check(const struct volume_staging *s, struct sw_err *err);
+[[nodiscard]] int volume_staging_check(const struct volume_staging *s, struct sw_err *err);
 /** volume_dir_has_entries() - false only if @path is known to be empty or absent. */
 bool volume_dir_has_entries(const char *path);
 /** volume_staging_note_new_files() - call it when the volume has got the staged files. */
@@ -31,7 +31,8 @@ void volume_staging_note_new_files(const struct volume_staging *s);
 void own_disk_remove(const char *path);
 /** own_disk_link_kept() - make the new volume @kept refer to a directory on the disk of @s.
  * @path: returned; that directory, which does not exist yet. Return: 0; -errno. */
-int own_disk_link_kept(const struct local_volume *kept, const struct volume_staging *s, char **path,
-                       struct sw_err *err);
+[[nodiscard]] int own_disk_link_kept(const struct local_volume *kept,
+                                     const struct volume_staging *s, char **path,
+                                     struct sw_err *err);
 
 #endif

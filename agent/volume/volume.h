@@ -38,7 +38,8 @@ struct volumes_options {
 
 /** volumes_new() - load the existing volumes. Release @out with volumes_free(). Return: 0;
  * -errno. */
-int volumes_new(struct volumes **out, const struct volumes_options *o, struct sw_err *err);
+[[nodiscard]] int volumes_new(struct volumes **out, const struct volumes_options *o,
+                              struct sw_err *err);
 /** volumes_free() - free the table; the volumes stay on disk. Pending volumes_done callbacks are
  * called with an empty list. */
 void volumes_free(struct volumes *all);
@@ -65,9 +66,9 @@ void volumes_each(const struct volumes *all, const struct volume_driver *driver,
 
 /** volume_files() - get the directory with the files of @v. @path: borrowed from it. Return: 0;
  * SW_E_PRECONDITION if they are elsewhere; SW_E_UNAVAILABLE if they cannot be opened now. */
-int volume_files(const struct volume *v, const char **path, struct sw_err *err);
+[[nodiscard]] int volume_files(const struct volume *v, const char **path, struct sw_err *err);
 /** volume_refuse_driver_options() - Return: the error of volume_files() for a volume with such options. */
-int volume_refuse_driver_options(const char *name, struct sw_err *err);
+[[nodiscard]] int volume_refuse_driver_options(const char *name, struct sw_err *err);
 /** volume_users() - the number of containers that mount the volume or are about to. @known is set
  * to false if the number is only a lower bound. */
 size_t volume_users(const struct volumes *all, const char *name, bool *known);
@@ -88,8 +89,8 @@ const struct volume_driver *volume_driver_for(const struct volumes *all,
  * SW_E_CONFLICT if that is a local volume without the options of @w.
  * Errors: SW_E_INVALID, or SW_E_NOT_FOUND for an unknown driver, with Docker's messages; SW_E_CONFLICT if
  * a move or another driver has the name; -errno. */
-int volume_create(struct volumes *all, const struct volume_wish *w, volume_done *done, void *arg,
-                  struct sw_err *err);
+[[nodiscard]] int volume_create(struct volumes *all, const struct volume_wish *w, volume_done *done,
+                                void *arg, struct sw_err *err);
 /**
  * volume_remove() - remove the volume that VOLUME_FOR_COMMAND finds
  * @force: a missing volume is not an error, and one whose plugin is not available is forgotten
@@ -98,35 +99,37 @@ int volume_create(struct volumes *all, const struct volume_wish *w, volume_done 
  *
  * Errors: SW_E_NOT_FOUND; SW_E_CONFLICT: "remove x: volume is in use - [id, id]"; -errno.
  */
-int volume_remove(struct volumes *all, const char *name, bool force, volume_done *done, void *arg,
-                  struct sw_err *err);
+[[nodiscard]] int volume_remove(struct volumes *all, const char *name, bool force,
+                                volume_done *done, void *arg, struct sw_err *err);
 
 /* ---- the rest acts only on local volumes ---- */
 
 /** volume_check_not_moving() - may the volume @name be removed or replaced? Return: 0; SW_E_CONFLICT
  * while a move protects it (move_state.h). */
-int volume_check_not_moving(const struct volumes *all, const char *name, struct sw_err *err);
+[[nodiscard]] int volume_check_not_moving(const struct volumes *all, const char *name,
+                                          struct sw_err *err);
 /** volume_check_not_moved_away() - may a task start that expects its data in the volume @name?
  * Return: 0; SW_E_PRECONDITION if a move deleted the volume and none of that name has existed here
  * since. */
-int volume_check_not_moved_away(const struct volumes *all, const char *name, struct sw_err *err);
+[[nodiscard]] int volume_check_not_moved_away(const struct volumes *all, const char *name,
+                                              struct sw_err *err);
 
 /** volume_check_claim() - look at the disk, and apply volume_claim_check() of claim.h. A plugin's volume
  * counts as existing, a replicated one does not. @unwritten: the volume is known to have only a project's
  * files. Return: as that function. */
-int volume_check_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim, bool unwritten,
-                       struct sw_err *err);
+[[nodiscard]] int volume_check_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim,
+                                     bool unwritten, struct sw_err *err);
 
 /** volume_store_claim() - give the volume of @claim (borrowed), if it exists, that token and slot. They are
  * written in the background, and again after an error. */
 void volume_store_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim);
 /** volume_await_token() - Return: 0 if the token of the volume @name is on disk, or there is no such volume;
  * VOLUME_PENDING, call it again later; -errno. */
-int volume_await_token(struct volumes *all, const char *name, struct sw_err *err);
+[[nodiscard]] int volume_await_token(struct volumes *all, const char *name, struct sw_err *err);
 /** volumes_admit_writer() - clear `for_reader` in the volumes that @c mounts writable. Return: 0 if the container may
  * be created in this turn of the loop; VOLUME_PENDING, call it again after volumes_wait_saved(); -errno. */
-int volumes_admit_writer(struct volumes *all, const Swarm__V1__ContainerSpec *c,
-                         struct sw_err *err);
+[[nodiscard]] int volumes_admit_writer(struct volumes *all, const Swarm__V1__ContainerSpec *c,
+                                       struct sw_err *err);
 /** volumes_wait_saved() - call @done once, when all changed identities have been synced or have failed
  * to, or from volumes_free(). If there are none, it is called inside this call. */
 void volumes_wait_saved(struct volumes *all, void (*done)(void *arg), void *arg);
@@ -137,7 +140,8 @@ void volumes_refresh(struct volumes *all);
 
 /** volume_take() - move @dir, which contains a "_data" directory, here as the anonymous volume
  * @name. It works on a full disk. Return: 0; -errno, in which case @dir was not moved. */
-int volume_take(struct volumes *all, const char *name, const char *dir, struct sw_err *err);
+[[nodiscard]] int volume_take(struct volumes *all, const char *name, const char *dir,
+                              struct sw_err *err);
 
 /** volumes_settle() - give the mounts of @c the driver options of the volumes that they name. Call
  * it before the container is prepared. */
@@ -149,8 +153,8 @@ struct volume_claims { /* of a task; borrowed */
 };
 /** volumes_provide() - create the named volumes of @c that do not exist yet. @task: NULL unless @c is a task's.
  * Return: as local_volume_create(); SW_E_CONFLICT also if an existing one is being moved. */
-int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c,
-                    const struct volume_claims *task, struct sw_err *err);
+[[nodiscard]] int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c,
+                                  const struct volume_claims *task, struct sw_err *err);
 
 struct volume_size {
     char *name;
@@ -175,7 +179,8 @@ void volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct
  *
  * Return: 0, and @done will be called; SW_E_CONFLICT if a prune is already running; -ENOMEM.
  */
-int volumes_prune(struct volumes *all, bool (*wanted)(void *arg, const struct volume *v),
-                  volumes_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int volumes_prune(struct volumes *all,
+                                bool (*wanted)(void *arg, const struct volume *v),
+                                volumes_done *done, void *arg, struct sw_err *err);
 
 #endif

@@ -90,7 +90,7 @@ const struct volume_driver *volume_mount_driver(const Swarm__V1__Mount *m);
 /* volumes.c */
 /** volume_load() - add the directory @name to the table, and delete the marker of an earlier move.
  * Return: 0; -errno. */
-int volume_load(struct volumes *all, const char *name, struct sw_err *err);
+[[nodiscard]] int volume_load(struct volumes *all, const char *name, struct sw_err *err);
 void volume_forget(struct volumes *all, const char *name);
 void volumes_notify(const struct volumes *all); /* calls on_change() */
 /** volume_emit() - emit a volume event, as dockerd does. @name is NULL for "prune". */
@@ -106,21 +106,23 @@ void volume_set_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *co
 /** volume_wish_of() - the volume that @m asks for; it borrows from @m. */
 struct volume_wish volume_wish_of(const Swarm__V1__Mount *m);
 /** volume_write_file() - create or overwrite @path, without a sync. Return: 0; -errno. */
-int volume_write_file(const char *path, const struct sw_buf *bytes, struct sw_err *err);
+[[nodiscard]] int volume_write_file(const char *path, const struct sw_buf *bytes,
+                                    struct sw_err *err);
 /** volume_write_message() - the same for a protobuf message. */
-int volume_write_message(const char *path, const void *message, struct sw_err *err);
+[[nodiscard]] int volume_write_message(const char *path, const void *message, struct sw_err *err);
 /** volume_make_directory_for() - create @dir with an empty "_data" and the record of the imported volume @w.
  * Nothing is synced. Return: 0; -errno. */
-int volume_make_directory_for(const char *dir, const struct volume_wish *w, struct sw_err *err);
+[[nodiscard]] int volume_make_directory_for(const char *dir, const struct volume_wish *w,
+                                            struct sw_err *err);
 
 /* remove.c */
 /** volume_check_unused() - check that no container but @except, which may be "", prevents the removal of
  * the volume @name. Return: 0; SW_E_CONFLICT. */
-int volume_check_unused(const struct volumes *all, const char *name, const char *except,
-                        struct sw_err *err);
+[[nodiscard]] int volume_check_unused(const struct volumes *all, const char *name,
+                                      const char *except, struct sw_err *err);
 /** volume_discard() - move the entry @name of the volumes directory to the trash. Return: 0;
  * -errno. */
-int volume_discard(struct volumes *all, const char *name, struct sw_err *err);
+[[nodiscard]] int volume_discard(struct volumes *all, const char *name, struct sw_err *err);
 
 /* own_disk.c */
 /** own_disk_clean() - remove the temporary directories that an earlier swarmd has left in the volume @name. */
@@ -142,7 +144,8 @@ void volume_identity_load(struct volumes *all, struct local_volume *v);
 bool volume_identity_was_replaced(const struct volumes *all, const struct local_volume *v);
 /** volume_identity_revoke() - leave a marker that makes a later load of @v replace its present id.
  * Return: 0, or < 0 with @err set. */
-int volume_identity_revoke(struct volumes *all, struct local_volume *v, struct sw_err *err);
+[[nodiscard]] int volume_identity_revoke(struct volumes *all, struct local_volume *v,
+                                         struct sw_err *err);
 /** volume_identity_end_revocation() - remove that marker, if @v has one. */
 void volume_identity_end_revocation(struct volumes *all, struct local_volume *v);
 /** volume_identity_replace() - make @v another copy. @identity: owned. */
@@ -185,11 +188,12 @@ void volume_jobs_forget(struct volumes *all);
 
 /* move_state.c */
 /** volume_move_load() - load the entry @name, which begins with VOLUME_MOVE. Return: 0; -errno. */
-int volume_move_load(struct volumes *all, const char *name, struct sw_err *err);
+[[nodiscard]] int volume_move_load(struct volumes *all, const char *name, struct sw_err *err);
 void volume_moves_forget(struct volumes *all);
 /** volume_check_not_reserved() - may a volume or container be created with @name? Return: 0;
  * SW_E_CONFLICT. */
-int volume_check_not_reserved(const struct volumes *all, const char *name, struct sw_err *err);
+[[nodiscard]] int volume_check_not_reserved(const struct volumes *all, const char *name,
+                                            struct sw_err *err);
 
 /* moved.c */
 /** volume_mark_moved() - write the marker that the volume @name is now on the node @hostname. The
@@ -204,14 +208,16 @@ void volume_unmark_moved(const struct volumes *all, const char *name);
 
 /* plugin/table.c */
 /** plugin_volumes_init() - load the records. plugin_volumes_fini() is due in any case. Return: 0; -errno. */
-int plugin_volumes_init(struct volumes *all, struct sw_err *err);
+[[nodiscard]] int plugin_volumes_init(struct volumes *all, struct sw_err *err);
 void plugin_volumes_fini(struct volumes *all);
 /** plugin_volume_is_stored() - whether @v was created or used on this node, and not only listed. */
 bool plugin_volume_is_stored(const struct volume *v);
 /** volume_check_not_of_plugin() - may a local volume get @name? Return: 0; SW_E_CONFLICT. */
-int volume_check_not_of_plugin(const struct volumes *all, const char *name, struct sw_err *err);
+[[nodiscard]] int volume_check_not_of_plugin(const struct volumes *all, const char *name,
+                                             struct sw_err *err);
 /** volume_refuse_other_driver() - Return: SW_E_CONFLICT, because @driver has the volume @name. */
-int volume_refuse_other_driver(const char *name, const char *driver, struct sw_err *err);
+[[nodiscard]] int volume_refuse_other_driver(const char *name, const char *driver,
+                                             struct sw_err *err);
 
 /* replicated.c */
 /** volume_replica_supersedes_local() - whether @v takes precedence over a local volume of its name. */
@@ -220,13 +226,16 @@ bool volume_replica_supersedes_local(const struct volume *v);
 void volume_replicas_fini(struct volumes *all);
 /* These two return 0 or SW_E_CONFLICT. */
 /** volume_check_not_replicated() - may a new local volume get @name? */
-int volume_check_not_replicated(const struct volumes *all, const char *name, struct sw_err *err);
+[[nodiscard]] int volume_check_not_replicated(const struct volumes *all, const char *name,
+                                              struct sw_err *err);
 /** volume_check_not_converting() - may the local volume @name be used or changed? */
-int volume_check_not_converting(const struct volumes *all, const char *name, struct sw_err *err);
+[[nodiscard]] int volume_check_not_converting(const struct volumes *all, const char *name,
+                                              struct sw_err *err);
 
 /* local.c */
 struct local_volume *local_volume_get(const struct volumes *all, const char *name); /* NULL: none */
 struct local_volume *local_volume_get_at(const struct volumes *all, size_t i);
-int volume_options_check(Swarm__V1__Label *const *options, size_t n, struct sw_err *err);
+[[nodiscard]] int volume_options_check(Swarm__V1__Label *const *options, size_t n,
+                                       struct sw_err *err);
 
 #endif

@@ -38,7 +38,7 @@ struct adopt_count {
  * Return: 0; SW_E_NOT_FOUND if dockerd has nothing by one of the names; SW_E_INVALID if both
  * clients talk to the same daemon; otherwise as client_call().
  */
-int adopt_plan(struct adopt **out, const struct adopt_options *o, struct sw_err *err);
+[[nodiscard]] int adopt_plan(struct adopt **out, const struct adopt_options *o, struct sw_err *err);
 void adopt_free(struct adopt *a);
 SW_DEFINE_CLEANUP(adopt_free, struct adopt *);
 
@@ -52,6 +52,6 @@ void adopt_apply(struct adopt *a);
 /** adopt_stop() - stop the containers and services in dockerd that have a draft here, and wait
  * until they have exited. Nothing is removed.
  * Return: 0; -ETIMEDOUT; otherwise as client_call(). */
-int adopt_stop(struct adopt *a, struct sw_err *err);
+[[nodiscard]] int adopt_stop(struct adopt *a, struct sw_err *err);
 
 #endif

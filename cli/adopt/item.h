@@ -102,16 +102,17 @@ void item_note_socket(struct adopt *a, const struct item *it, const json_t *moun
 bool adopt_is_draft(const struct adopt *a, const json_t *labels);
 /** adopt_needs_swarm() - check that swarmd is a swarm manager. If it is not in a swarm at all, a
  * note tells the user how to create one. Return: 0; SW_E_UNAVAILABLE. */
-int adopt_needs_swarm(struct adopt *a, struct sw_err *err);
+[[nodiscard]] int adopt_needs_swarm(struct adopt *a, struct sw_err *err);
 
 /* The side_*() requests replace the "*" in @path with @name, escaped. Return: as client_call(). */
 /** side_get() - @out: returned, release with json_decref(); NULL if the daemon answers 404. */
-int side_get(const struct side *s, const char *path, const char *name, json_t **out,
-             struct sw_err *err);
-int side_post(const struct side *s, const char *path, const char *name, const json_t *body,
-              struct sw_err *err);
+[[nodiscard]] int side_get(const struct side *s, const char *path, const char *name, json_t **out,
+                           struct sw_err *err);
+[[nodiscard]] int side_post(const struct side *s, const char *path, const char *name,
+                            const json_t *body, struct sw_err *err);
 /** side_delete() - deleting an object that does not exist succeeds. */
-int side_delete(const struct side *s, const char *path, const char *name, struct sw_err *err);
+[[nodiscard]] int side_delete(const struct side *s, const char *path, const char *name,
+                              struct sw_err *err);
 /** side_path() - @path with @name filled in. Return: release with sw_free(). */
 char *side_path(const char *path, const char *name);
 
@@ -129,12 +130,13 @@ const char *listed_name(const json_t *container);
  * The result is the same tag, created if necessary, or the image ID if that tag refers to another
  * image in swarmd. If the image was not adopted, it is @reference unchanged.
  */
-int images_name_here(struct adopt *a, const char *reference, const char *id, char **out,
-                     struct sw_err *err);
+[[nodiscard]] int images_name_here(struct adopt *a, const char *reference, const char *id,
+                                   char **out, struct sw_err *err);
 /** layer_copy() - copy the files that the container @it has added or changed in dockerd into the
  * container @name in swarmd. */
-int layer_copy(struct adopt *a, const struct item *it, const char *name, struct sw_err *err);
+[[nodiscard]] int layer_copy(struct adopt *a, const struct item *it, const char *name,
+                             struct sw_err *err);
 /** layer_examine() - add a note if the container has deleted files, which is not carried over. */
-int layer_examine(struct adopt *a, const struct item *it, struct sw_err *err);
+[[nodiscard]] int layer_examine(struct adopt *a, const struct item *it, struct sw_err *err);
 
 #endif

@@ -22,6 +22,6 @@ struct relay { /* all borrowed */
 /** relay_run() - copy the archive. Blocks; a second thread uses @r->from until it returns.
  * Return: 0; -errno; SW_E_PROTOCOL for a damaged or truncated archive; otherwise as
  * client_call(). */
-int relay_run(const struct relay *r, struct sw_err *err);
+[[nodiscard]] int relay_run(const struct relay *r, struct sw_err *err);
 
 #endif

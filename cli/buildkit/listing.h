@@ -21,8 +21,9 @@
  *
  * Return: 0; -errno.
  */
-int listing_make(const char *root, const struct strv *wanted, const struct sw_ignore *ignore,
-                 struct strv *out, struct sw_err *err);
+[[nodiscard]] int listing_make(const char *root, const struct strv *wanted,
+                               const struct sw_ignore *ignore, struct strv *out,
+                               struct sw_err *err);
 
 struct listing_entry {
     struct packet_stat stat;
@@ -36,8 +37,8 @@ struct listing_entry {
  *
  * Return: 0; -errno.
  */
-int listing_read(const char *root, const char *name, json_t *sums, struct listing_entry *out,
-                 struct sw_err *err);
+[[nodiscard]] int listing_read(const char *root, const char *name, json_t *sums,
+                               struct listing_entry *out, struct sw_err *err);
 
 /** listing_digest_begin() - initialize @sum with the patterns @wanted. Others may match the same entries now, and
  * further ones later. */

@@ -42,15 +42,15 @@ void solve_request_fini(struct solve_request *o);
 struct solver; /* opaque; the builds that run together, and their progress output */
 
 /** solver_new() - @out: returned; release with solver_free(). Return: 0; -errno. */
-int solver_new(struct solver **out, struct sw_err *err);
+[[nodiscard]] int solver_new(struct solver **out, struct sw_err *err);
 /** solver_free() - cancel the builds that still run, and complete the output. @all may be NULL. */
 void solver_free(struct solver *all);
 SW_DEFINE_CLEANUP(solver_free, struct solver *);
 
 /** solver_start() - start a build. @o is borrowed until solver_wait() has returned it, or until
  * solver_free(). The first request decides the kind of progress output. Return: as client_call(). */
-int solver_start(struct solver *all, struct client *c, const struct solve_request *o,
-                 struct sw_err *err);
+[[nodiscard]] int solver_start(struct solver *all, struct client *c, const struct solve_request *o,
+                               struct sw_err *err);
 /**
  * solver_wait() - serve the started builds until one of them ends. There must be one.
  * @ended:  its request; also set on failure
@@ -60,7 +60,7 @@ int solver_start(struct solver *all, struct client *c, const struct solve_reques
  * Return: 0; SW_E_CANCELED on SIGINT; SW_E_INTERNAL if the build failed; otherwise as
  * client_call().
  */
-int solver_wait(struct solver *all, const struct solve_request **ended, json_t **result,
-                struct sw_err *err);
+[[nodiscard]] int solver_wait(struct solver *all, const struct solve_request **ended,
+                              json_t **result, struct sw_err *err);
 
 #endif

@@ -23,8 +23,8 @@ struct wire_options {
  *
  * Return: as client_call().
  */
-int wire_open(struct wire **out, struct uv_loop_s *loop, struct client *c,
-              const struct wire_options *o, struct sw_err *err);
+[[nodiscard]] int wire_open(struct wire **out, struct uv_loop_s *loop, struct client *c,
+                            const struct wire_options *o, struct sw_err *err);
 /** wire_grpc() - the gRPC endpoint, borrowed. Its calls end when the connection is lost. */
 struct grpc *wire_grpc(struct wire *w);
 /** wire_close() - close the connection; open calls get their end callback. Must not be called from

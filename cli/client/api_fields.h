@@ -14,7 +14,8 @@ bool api_version_less(const char *a, const char *b);
 
 /** api_require() - check that @version is at least @needed for the feature @what.
  * Return: 0; SW_E_UNSUPPORTED with Docker's message. */
-int api_require(const char *version, const char *needed, const char *what, struct sw_err *err);
+[[nodiscard]] int api_require(const char *version, const char *needed, const char *what,
+                              struct sw_err *err);
 
 /**
  * api_fields_check() - check the @body of a request to @path against the API @version
@@ -24,7 +25,7 @@ int api_require(const char *version, const char *needed, const char *what, struc
  * Return: 0; SW_E_UNSUPPORTED if the loss would be harmful, as when a whole volume is mounted
  * instead of a subpath.
  */
-int api_fields_check(const char *version, const char *path, const json_t *body,
-                     struct strv *warnings, struct sw_err *err);
+[[nodiscard]] int api_fields_check(const char *version, const char *path, const json_t *body,
+                                   struct strv *warnings, struct sw_err *err);
 
 #endif

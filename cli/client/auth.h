@@ -14,7 +14,7 @@ char *auth_header(const char *image);
 char *auth_headers(void);
 
 /** client_call_auth() - client_call() with all fields of @s but on_data. */
-int client_call_auth(struct client *c, const struct client_stream *s, json_t **out,
-                     struct sw_err *err);
+[[nodiscard]] int client_call_auth(struct client *c, const struct client_stream *s, json_t **out,
+                                   struct sw_err *err);
 
 #endif

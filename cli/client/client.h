@@ -34,11 +34,12 @@ struct client_options {
 
 /** client_new() - connects to nothing yet. @out: returned, release with client_free().
  * Return: 0; SW_E_INVALID for a host of unknown form. */
-int client_new(struct client **out, const struct client_options *opt, struct sw_err *err);
+[[nodiscard]] int client_new(struct client **out, const struct client_options *opt,
+                             struct sw_err *err);
 /** client_clone() - a second connection to the same daemon, for requests while a stream is open. If
  * @c has failover, it may first block to select a manager; the clone stays with that one.
  * @out: returned, release with client_free(). Return: 0; as client_new() and failover_connect(). */
-int client_clone(struct client **out, struct client *c, struct sw_err *err);
+[[nodiscard]] int client_clone(struct client **out, struct client *c, struct sw_err *err);
 void client_free(struct client *c);
 SW_DEFINE_CLEANUP(client_free, struct client *);
 
@@ -47,7 +48,7 @@ SW_DEFINE_CLEANUP(client_free, struct client *);
 void client_set_timeout(struct client *c, unsigned timeout_ms);
 
 /** client_negotiate() - ask _ping once. Return: 0; SW_E_UNAVAILABLE when nobody answers. */
-int client_negotiate(struct client *c, struct sw_err *err);
+[[nodiscard]] int client_negotiate(struct client *c, struct sw_err *err);
 const char *client_api_version(const struct client *c);
 /** client_is_remote() - whether the host of @c is not a unix socket. */
 bool client_is_remote(const struct client *c);
@@ -74,10 +75,11 @@ json_t *client_path_stat(const struct client *c);
  * Return: 0; the error class of the status (404 SW_E_NOT_FOUND, 409 SW_E_CONFLICT, 503
  * SW_E_UNAVAILABLE ...) with "Error response from daemon: <message>"; an error of
  * api_fields_check(). */
-int client_call(struct client *c, const char *method, const char *path, const json_t *body,
-                json_t **out, struct sw_err *err);
+[[nodiscard]] int client_call(struct client *c, const char *method, const char *path,
+                              const json_t *body, json_t **out, struct sw_err *err);
 /** client_raw() - GET @path; the answer's bytes are appended to @out. */
-int client_raw(struct client *c, const char *path, struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int client_raw(struct client *c, const char *path, struct sw_buf *out,
+                             struct sw_err *err);
 
 /* What a streaming request reads and where its answer goes. */
 struct client_stream {
@@ -99,7 +101,8 @@ struct client_stream {
 };
 
 /** client_stream() - Return: 0 when the answer ended; else as client_call(). */
-int client_stream(struct client *c, const struct client_stream *s, struct sw_err *err);
+[[nodiscard]] int client_stream(struct client *c, const struct client_stream *s,
+                                struct sw_err *err);
 
 /**
  * client_together() - send one request without a body for each of @paths, concurrently
@@ -109,8 +112,8 @@ int client_stream(struct client *c, const struct client_stream *s, struct sw_err
  *
  * Return: 0 once all requests have finished, whatever their results; < 0 if they could not be sent.
  */
-int client_together(struct client *c, const char *method, const struct strv *paths,
-                    struct sw_err *errs, json_t **answers, struct sw_err *err);
+[[nodiscard]] int client_together(struct client *c, const char *method, const struct strv *paths,
+                                  struct sw_err *errs, json_t **answers, struct sw_err *err);
 
 struct later; /* opaque */
 
@@ -122,10 +125,10 @@ struct later; /* opaque */
  * Returns when the response headers have arrived, that is, once the daemon has registered the
  * request.
  */
-int client_later(struct later **out, struct client *c, const char *method, const char *path,
-                 struct sw_err *err);
+[[nodiscard]] int client_later(struct later **out, struct client *c, const char *method,
+                               const char *path, struct sw_err *err);
 /** later_get() - wait for the response body. @out: returned, release with json_decref(). */
-int later_get(struct later *l, json_t **out, struct sw_err *err);
+[[nodiscard]] int later_get(struct later *l, json_t **out, struct sw_err *err);
 void later_free(struct later *l);
 SW_DEFINE_CLEANUP(later_free, struct later *);
 

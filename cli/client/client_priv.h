@@ -55,39 +55,42 @@ struct transfer {
 
 /** client_create() - client_new() with @policy (copied).
  * @ssh: a login to share, or NULL; the client takes its own reference. */
-int client_create(struct client **out, const struct client_options *opt,
-                  const struct ssh_policy *policy, struct ssh_proxy *ssh, struct sw_err *err);
+[[nodiscard]] int client_create(struct client **out, const struct client_options *opt,
+                                const struct ssh_policy *policy, struct ssh_proxy *ssh,
+                                struct sw_err *err);
 /** client_get_unversioned() - GET @path without an API version, and negotiate the version from the
  * answer. @out and the result are those of client_call(). */
-int client_get_unversioned(struct client *c, const char *path, json_t **out, struct sw_err *err);
+[[nodiscard]] int client_get_unversioned(struct client *c, const char *path, json_t **out,
+                                         struct sw_err *err);
 /** client_release_header() - the request header with this client's release, as "Name: value". */
 const char *client_release_header(void);
 /** client_check_release() - check that the daemon that has last answered is near enough to this client's
  * release for a request for @path. Return: 0; SW_E_PRECONDITION. */
-int client_check_release(const struct client *c, const char *path, struct sw_err *err);
+[[nodiscard]] int client_check_release(const struct client *c, const char *path,
+                                       struct sw_err *err);
 /** client_fail() - set @err, and keep the whole @text (owned) for client_message(). Return: @code. */
-int client_fail(struct client *c, struct sw_err *err, int code, char *text);
+[[nodiscard]] int client_fail(struct client *c, struct sw_err *err, int code, char *text);
 
 /** client_prepare() - set up the curl handle for @s. @t and @s must outlive the transfer. */
-int client_prepare(struct client *c, struct transfer *t, const struct client_stream *s,
-                   struct sw_err *err);
+[[nodiscard]] int client_prepare(struct client *c, struct transfer *t,
+                                 const struct client_stream *s, struct sw_err *err);
 /** client_outcome() - convert @rc and the HTTP status of a finished transfer into 0 or an error. */
-int client_outcome(struct transfer *t, CURLcode rc, struct sw_err *err);
+[[nodiscard]] int client_outcome(struct transfer *t, CURLcode rc, struct sw_err *err);
 void transfer_fini(struct transfer *t);
 
 /** client_parse_host() - parse @c->host into @c->base and @c->socket or @c->ssh.
  * Return: 0; SW_E_INVALID; -errno. */
-int client_parse_host(struct client *c, struct sw_err *err);
+[[nodiscard]] int client_parse_host(struct client *c, struct sw_err *err);
 /** client_ssh_error() - describe why the SSH connection failed. Waits briefly for ssh to exit.
  * Return: release with sw_free(). */
 char *client_ssh_error(struct client *c);
 /** client_set_transport() - reset the curl handle and set @url and the transport options on it. */
 void client_set_transport(struct client *c, const char *url);
-int client_fail_transport(struct client *c, CURLcode rc, struct sw_err *err);
+[[nodiscard]] int client_fail_transport(struct client *c, CURLcode rc, struct sw_err *err);
 /** client_fail_status() - turn an HTTP status of 400 or above into an error with Docker's
  * wording. */
-int client_fail_status(struct client *c, long status, const struct sw_buf *body,
-                       struct sw_err *err);
+[[nodiscard]] int client_fail_status(struct client *c, long status, const struct sw_buf *body,
+                                     struct sw_err *err);
 
 /* ---- prefetch.c ------------------------------------------------------------------------------ */
 
@@ -95,18 +98,18 @@ int client_fail_status(struct client *c, long status, const struct sw_buf *body,
 
 /** prefetch_take() - answer @s if it was announced. The response goes to its on_data, or else to @body.
  * Return: as client_stream(); PREFETCH_ABSENT if the caller must send the request. */
-int prefetch_take(struct client *c, const struct client_stream *s, struct sw_buf *body,
-                  struct sw_err *err);
+[[nodiscard]] int prefetch_take(struct client *c, const struct client_stream *s,
+                                struct sw_buf *body, struct sw_err *err);
 void prefetch_drop_all(struct client *c);
 
 /* ---- failover.c ------------------------------------------------------------------------------ */
 
 /** failover_connect() - select a manager, unless one has just answered or @c has no failover.
  * Return: 0; SW_E_UNAVAILABLE; the error of the only host. */
-int failover_connect(struct client *c, struct sw_err *err);
+[[nodiscard]] int failover_connect(struct client *c, struct sw_err *err);
 /** failover_perform() - run the prepared transfer. @may_repeat: set if it has failed and can safely be
  * sent to another manager. Return: as client_outcome(). */
-int failover_perform(struct transfer *t, bool *may_repeat, struct sw_err *err);
+[[nodiscard]] int failover_perform(struct transfer *t, bool *may_repeat, struct sw_err *err);
 /** failover_is_silent() - whether to abort @t. It may block for a ping. */
 bool failover_is_silent(struct transfer *t);
 /** failover_free() - also drops the reference to the manager list. NULL is legal. */

@@ -17,7 +17,7 @@ json_t *config_load(void);
  * must not be overwritten then. */
 json_t *config_edit(struct sw_err *err);
 /** config_save() - replace config.json atomically, with mode 0600. Return: 0; -errno. */
-int config_save(const json_t *config, struct sw_err *err);
+[[nodiscard]] int config_save(const json_t *config, struct sw_err *err);
 /** config_proxies() - append HTTP_PROXY=... and related variables to @env, in upper and lower case.
  * The values come from the "proxies" entry for @host, or else from the default entry. Variables
  * that are already in @env are not overridden. */
@@ -37,8 +37,8 @@ bool config_has_own_context(void);
 /** config_set_context() - select @name, or the default if it is "". The rest of config.json is preserved.
  * @own: leave Docker's selection alone. Otherwise both clients share it from now on
  * Return: 0; SW_E_INVALID if the file is invalid; -errno. */
-int config_set_context(const char *name, bool own, struct sw_err *err);
+[[nodiscard]] int config_set_context(const char *name, bool own, struct sw_err *err);
 /** config_deselect_context() - select the default in each client that has selected @name. Return: as above. */
-int config_deselect_context(const char *name, struct sw_err *err);
+[[nodiscard]] int config_deselect_context(const char *name, struct sw_err *err);
 
 #endif

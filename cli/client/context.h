@@ -16,26 +16,27 @@
 
 /** context_check_name() - validate the name of a new context. Return: 0; SW_E_INVALID with Docker's
  * message. */
-int context_check_name(const char *name, struct sw_err *err);
+[[nodiscard]] int context_check_name(const char *name, struct sw_err *err);
 char *context_meta_dir(const char *name); /* returned */
 char *context_tls_dir(const char *name);  /* returned */
 
 /** context_load() - read meta.json. @out: returned, release with json_decref().
  * Return: 0; SW_E_NOT_FOUND; SW_E_INVALID if the file is damaged. */
-int context_load(const char *name, json_t **out, struct sw_err *err);
+[[nodiscard]] int context_load(const char *name, json_t **out, struct sw_err *err);
 /* Returns an unsorted array of all contexts. Entries that could not be read have an "Error"
  * field. */
 json_t *context_all(void);
-int context_save(const json_t *meta, struct sw_err *err);
-int context_remove(const char *name, struct sw_err *err); /* succeeds if it does not exist */
+[[nodiscard]] int context_save(const json_t *meta, struct sw_err *err);
+[[nodiscard]] int context_remove(const char *name,
+                                 struct sw_err *err); /* succeeds if it does not exist */
 
 /** context_tls_list() - the TLS files by endpoint: {"docker": ["ca.pem", ...]}.
  * Return: release with json_decref(). */
 json_t *context_tls_list(const char *name);
 char *context_tls_path(const char *name, const char *endpoint, const char *file); /* returned */
-int context_tls_write(const char *name, const char *endpoint, const char *file,
-                      const struct sw_buf *content, struct sw_err *err);
+[[nodiscard]] int context_tls_write(const char *name, const char *endpoint, const char *file,
+                                    const struct sw_buf *content, struct sw_err *err);
 /** context_tls_remove() - delete the TLS files of @endpoint, or of all endpoints if it is NULL. */
-int context_tls_remove(const char *name, const char *endpoint, struct sw_err *err);
+[[nodiscard]] int context_tls_remove(const char *name, const char *endpoint, struct sw_err *err);
 
 #endif

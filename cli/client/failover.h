@@ -19,12 +19,12 @@ struct failover_options {
 };
 
 /** failover_client_new() - like client_new(). @opt->host must be the first host of the list. */
-int failover_client_new(struct client **out, const struct client_options *opt,
-                        const struct failover_options *failover, struct sw_err *err);
+[[nodiscard]] int failover_client_new(struct client **out, const struct client_options *opt,
+                                      const struct failover_options *failover, struct sw_err *err);
 
 /** failover_check() - connect to entry @index of the list of @c, as a failover would.
  * Return: 0 if it is a manager of the cluster; SW_E_UNAVAILABLE with the reason. */
-int failover_check(struct client *c, size_t index, struct sw_err *err);
+[[nodiscard]] int failover_check(struct client *c, size_t index, struct sw_err *err);
 
 /** failover_try_node() - connect to the daemon at @host with the settings of @c. Never prompts or prints.
  * Return: a client without failover, release with client_free(); NULL unless that is the working node @id

@@ -22,7 +22,7 @@ struct frames {
 
 /** frames_push() - Return: 0; SW_E_PROTOCOL for an unknown stream, or what on_frame returned;
  * a frame of FRAME_SYSTEM_ERROR is an error with its text. */
-int frames_push(struct frames *f, const char *data, size_t n, struct sw_err *err);
+[[nodiscard]] int frames_push(struct frames *f, const char *data, size_t n, struct sw_err *err);
 void frames_fini(struct frames *f);
 
 #endif

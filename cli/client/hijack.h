@@ -14,7 +14,7 @@ struct hijack; /* opaque */
  * hijack_dial() - connect to the daemon without sending a request.
  * @out: returned, release with hijack_close().
  */
-int hijack_dial(struct hijack **out, struct client *c, struct sw_err *err);
+[[nodiscard]] int hijack_dial(struct hijack **out, struct client *c, struct sw_err *err);
 /**
  * hijack_open() - POST to @path on a new connection and upgrade it to the stream of a process
  * @out:  returned; release with hijack_close()
@@ -23,28 +23,28 @@ int hijack_dial(struct hijack **out, struct client *c, struct sw_err *err);
  *
  * Return: as client_call().
  */
-int hijack_open(struct hijack **out, struct client *c, const char *path, const json_t *body,
-                struct sw_err *err);
+[[nodiscard]] int hijack_open(struct hijack **out, struct client *c, const char *path,
+                              const json_t *body, struct sw_err *err);
 /** hijack_upgrade() - like hijack_open(), for another protocol. @headers: header lines, each ending
  * in CR LF, including "Upgrade". */
-int hijack_upgrade(struct hijack **out, struct client *c, const char *path, const char *headers,
-                   const json_t *body, struct sw_err *err);
+[[nodiscard]] int hijack_upgrade(struct hijack **out, struct client *c, const char *path,
+                                 const char *headers, const json_t *body, struct sw_err *err);
 /** hijack_request() - like hijack_upgrade(), but leave the response to hijack_response(). */
-int hijack_request(struct hijack **out, struct client *c, const char *path, const char *headers,
-                   const json_t *body, struct sw_err *err);
+[[nodiscard]] int hijack_request(struct hijack **out, struct client *c, const char *path,
+                                 const char *headers, const json_t *body, struct sw_err *err);
 #define HIJACK_PENDING 1
 /** hijack_response() - read the response without blocking.
  * Return: 0 once the stream has begun; HIJACK_PENDING; the errors of client_call(). */
-int hijack_response(struct hijack *h, struct sw_err *err);
+[[nodiscard]] int hijack_response(struct hijack *h, struct sw_err *err);
 void hijack_close(struct hijack *h);
 int hijack_fd(const struct hijack *h); /* for poll(2) */
 /** hijack_takes_early_data() - whether the stream may begin before the response. dockerd and proxies would lose it. */
 bool hijack_takes_early_data(const struct hijack *h);
 /** hijack_send() - Return: the number of bytes sent; 0 if it would block; -EPIPE on errors. */
-ssize_t hijack_send(struct hijack *h, const void *p, size_t n);
+[[nodiscard]] ssize_t hijack_send(struct hijack *h, const void *p, size_t n);
 void hijack_send_end(struct hijack *h); /* half-close: signal EOF but keep receiving */
 /** hijack_receive() - Return: the number of bytes; 0 at EOF or on errors; -EAGAIN if it would
  * block. */
-ssize_t hijack_receive(struct hijack *h, void *p, size_t n);
+[[nodiscard]] ssize_t hijack_receive(struct hijack *h, void *p, size_t n);
 
 #endif

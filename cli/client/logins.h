@@ -27,8 +27,8 @@ json_t *logins_all(void);
 #define LOGINS_PLAIN 1
 /** logins_store() - save @login. Return: 0 if a helper stored it; LOGINS_PLAIN if it was written
  * unencrypted to config.json; SW_E_INVALID; -errno. */
-int logins_store(const json_t *login, struct sw_err *err);
+[[nodiscard]] int logins_store(const json_t *login, struct sw_err *err);
 /** logins_erase() - remove the login for @server, if any. Return: 0; SW_E_INVALID; -errno. */
-int logins_erase(const char *server, struct sw_err *err);
+[[nodiscard]] int logins_erase(const char *server, struct sw_err *err);
 
 #endif

@@ -54,8 +54,8 @@ void mux_respond(struct mux *m, const char *text);
  *
  * Return: 0; SW_E_PROTOCOL.
  */
-int mux_open_first(struct mux *m, int fd, size_t len, const struct sw_buf *received,
-                   struct sw_err *err);
+[[nodiscard]] int mux_open_first(struct mux *m, int fd, size_t len, const struct sw_buf *received,
+                                 struct sw_err *err);
 
 /** mux_silence_ms() - for how long nothing has arrived; 0 if the server sends no heartbeats. */
 int64_t mux_silence_ms(const struct mux *m);
@@ -67,7 +67,7 @@ int64_t mux_silence_ms(const struct mux *m);
  *
  * Return: 0; MUX_ENDED if the transport is closed; SW_E_PROTOCOL; -errno.
  */
-int mux_poll(struct mux *m, struct pollfd *others, size_t n_others, int timeout_ms,
-             struct sw_err *err);
+[[nodiscard]] int mux_poll(struct mux *m, struct pollfd *others, size_t n_others, int timeout_ms,
+                           struct sw_err *err);
 
 #endif

@@ -29,14 +29,14 @@
  * Return: @fd, which may be the -1 of a failed call. */
 int os_set_flags(int fd, int flags);
 /** os_pipe() - pipe(2), with the @flags of os_set_flags() at both ends. */
-int os_pipe(int fds[2], int flags);
+[[nodiscard]] int os_pipe(int fds[2], int flags);
 /** os_socketpair() - two connected unix stream sockets. */
-int os_socketpair(int fds[2]);
+[[nodiscard]] int os_socketpair(int fds[2]);
 /** os_terminal_pipe() - like os_pipe(), but @fds[1] is a pseudoterminal in raw mode. Reading may
  * end with EIO instead of EOF. */
-int os_terminal_pipe(int fds[2]);
+[[nodiscard]] int os_terminal_pipe(int fds[2]);
 /** os_temporary_file() - Return: the descriptor of an empty file that has no name. */
-int os_temporary_file(void);
+[[nodiscard]] int os_temporary_file(void);
 /** os_close_inherited() - after fork(2), close what execve(2) would close, except @a and @b. */
 void os_close_inherited(int a, int b);
 /** os_close_all() - close every other descriptor, also the standard ones. */
@@ -44,12 +44,12 @@ void os_close_all(int except);
 
 /** os_poll() - poll(2) that also accepts terminals, which that of macOS does not. EOF and errors
  * may be reported as the requested events. */
-int os_poll(struct pollfd *fds, nfds_t n, int timeout_ms);
+[[nodiscard]] int os_poll(struct pollfd *fds, nfds_t n, int timeout_ms);
 
 /** os_signals_open() - catch and unblock the signals of @set, which the caller has blocked. A process
  * has one such set at a time.
  * Return: a non-blocking descriptor that has one byte, the number, for each signal received. */
-int os_signals_open(const sigset_t *set);
+[[nodiscard]] int os_signals_open(const sigset_t *set);
 /** os_signals_close() - block the signals again, restore their actions and close the descriptor. */
 void os_signals_close(const sigset_t *set);
 

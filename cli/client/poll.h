@@ -37,11 +37,11 @@ struct poll_options {
  * SW_E_UNAVAILABLE "the outcome is unknown: ..." if there was no answer at the deadline or for
  * POLL_OUTAGE_S.
  */
-int poll_until(const struct poll_options *o, struct sw_err *err);
+[[nodiscard]] int poll_until(const struct poll_options *o, struct sw_err *err);
 
 /** poll_request_failed() - the result of a check whose request has failed with @err.
  * Return: POLL_NO_ANSWER if the same request may succeed later; otherwise the code of @err. */
-int poll_request_failed(const struct sw_err *err);
+[[nodiscard]] int poll_request_failed(const struct sw_err *err);
 
 /** poll_deadline() - poll_options.deadline_ns for @timeout_ns from now; none if that is 0. */
 int64_t poll_deadline(int64_t timeout_ns);

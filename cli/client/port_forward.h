@@ -32,11 +32,11 @@ struct port_forward { /* everything is borrowed */
 
 /** port_forward_listen() - listen on 127.0.0.1. If *@port is 0, it is set to a free port.
  * Return: the socket, which the caller closes; -errno. */
-int port_forward_listen(uint16_t *port, struct sw_err *err);
+[[nodiscard]] int port_forward_listen(uint16_t *port, struct sw_err *err);
 
 /** port_forward_run() - serve until the process is ended. While the target is absent or unreachable,
  * a new connection waits for up to a minute. Failures are printed on standard error.
  * Return: -errno. */
-int port_forward_run(const struct port_forward *o, struct sw_err *err);
+[[nodiscard]] int port_forward_run(const struct port_forward *o, struct sw_err *err);
 
 #endif

@@ -46,13 +46,13 @@ struct process_io {
 /** process_start() - run @argv (borrowed, NULL-terminated). The child receives SIGTERM when this
  * process exits.
  * Return: 0; -errno. */
-int process_start(struct process *p, const char *const *argv, struct process_options o,
-                  struct sw_err *err);
+[[nodiscard]] int process_start(struct process *p, const char *const *argv,
+                                struct process_options o, struct sw_err *err);
 
 /** process_wait() - exchange data with the child until it exits.
  * Return: its exit status, or 128 plus a signal number; PROCESS_RUNNING; SW_E_DEADLINE; -EFBIG
  * after too much output. */
-int process_wait(struct process *p, const struct process_io *io, struct sw_err *err);
+[[nodiscard]] int process_wait(struct process *p, const struct process_io *io, struct sw_err *err);
 
 /** process_fini() - terminate the child if it still runs, and reap it. Usable with SW_CLEANUP(). */
 void process_fini(struct process *p);
@@ -66,7 +66,7 @@ void process_fini(struct process *p);
  *
  * Return: its exit status; SW_E_DEADLINE after five minutes or 1 MiB of output; -errno.
  */
-int process_ask(const char *const *argv, const char *variable, const char *input,
-                struct sw_buf *output, struct sw_err *err);
+[[nodiscard]] int process_ask(const char *const *argv, const char *variable, const char *input,
+                              struct sw_buf *output, struct sw_err *err);
 
 #endif

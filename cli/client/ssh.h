@@ -25,7 +25,7 @@ struct ssh_policy {
  * Return: 0; SW_E_INVALID for a password or an empty host.
  * Source: docker/cli cli/connhelper.
  */
-int ssh_add_destination(struct strv *argv, const char *authority, struct sw_err *err);
+[[nodiscard]] int ssh_add_destination(struct strv *argv, const char *authority, struct sw_err *err);
 
 /** ssh_quote() - append @word to @out in single quotes, so that a POSIX shell takes it literally. */
 void ssh_quote(struct sw_buf *out, const char *word);

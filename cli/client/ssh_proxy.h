@@ -28,8 +28,9 @@ struct ssh_proxy; /* opaque */
  *
  * Return: 0; as ssh_add_destination(); -errno.
  */
-int ssh_proxy_new(struct ssh_proxy **out, const char *destination, const char *command,
-                  const struct ssh_policy *policy, struct sw_err *err);
+[[nodiscard]] int ssh_proxy_new(struct ssh_proxy **out, const char *destination,
+                                const char *command, const struct ssh_policy *policy,
+                                struct sw_err *err);
 /** ssh_proxy_ref() - take a reference, on any thread. Return: @p, which may be NULL. */
 struct ssh_proxy *ssh_proxy_ref(struct ssh_proxy *p);
 /** ssh_proxy_unref() - drop a reference. The last one waits for the proxy to exit. NULL is legal. */

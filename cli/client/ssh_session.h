@@ -52,16 +52,16 @@ enum ssh_login {
 enum ssh_login ssh_log_in(struct ssh_target *t, int first, struct ssh_session *out, int *status);
 
 /** ssh_session_end() - close the session. @wait_ms and the result are those of ssh_stop(). */
-int ssh_session_end(struct ssh_session *s, int wait_ms);
+[[nodiscard]] int ssh_session_end(struct ssh_session *s, int wait_ms);
 
 /** ssh_start_plain() - run the command with the socket @fd (borrowed) as its input and output.
  * @new_login: do not use the control master
  * Return: the child's PID; < 0 if it cannot be started. */
-pid_t ssh_start_plain(const struct ssh_target *t, int fd, bool new_login);
+[[nodiscard]] pid_t ssh_start_plain(const struct ssh_target *t, int fd, bool new_login);
 
 /** ssh_stop() - reap the child @pid, and terminate it if it has not exited after @wait_ms.
  * Return: its exit status; SSH_NO_STATUS. */
-int ssh_stop(pid_t pid, int wait_ms);
+[[nodiscard]] int ssh_stop(pid_t pid, int wait_ms);
 
 /** ssh_retire_master() - let no later login use our own control master. Its sessions continue. */
 void ssh_retire_master(struct ssh_target *t);

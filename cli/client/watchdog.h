@@ -16,7 +16,7 @@ struct watchdog { /* initialize with {0} */
 /** watchdog_fork() - fork(2) a child that gets SIGTERM when this process ends.
  * @w: set on success; release with watchdog_stop()
  * Return: as fork(2). */
-pid_t watchdog_fork(struct watchdog *w);
+[[nodiscard]] pid_t watchdog_fork(struct watchdog *w);
 
 /** watchdog_stop() - end and reap the watchdog, if there is one. Call it as soon as the child is
  * reaped, because its PID may be reused. */

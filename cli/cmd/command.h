@@ -59,29 +59,29 @@ struct command {
     }
 
 /** command_main() - find the command, parse, run, report. Return: the exit status. */
-int command_main(int argc, char **argv);
+[[nodiscard]] int command_main(int argc, char **argv);
 /** command_call() - run another command from within a command. @words is its command line without
  * the program name. Return: its exit status; errors have already been printed. */
-int command_call(struct cli *cli, const struct strv *words);
+[[nodiscard]] int command_call(struct cli *cli, const struct strv *words);
 
 /** command_path() - "docker service" or, for the swarm program, "swarm service". For the group
  * "swarm" itself the swarm program says "swarm" once. Returned, release with sw_free(). */
 char *command_say(const struct cli *cli, const char *words);
 
 /** cli_client() - the connection, made at the first call. */
-int cli_client(struct cli *cli, struct client **out, struct sw_err *err);
+[[nodiscard]] int cli_client(struct cli *cli, struct client **out, struct sw_err *err);
 /** cli_error() - the full text of an error, even if it was truncated in @err. Borrowed. */
 const char *cli_error(const struct cli *cli, const struct sw_err *err);
 /** cli_report() - print an error the way docker does, in full. */
 void cli_report(const struct cli *cli, const struct sw_err *err);
 /** cli_call() - client_call() on the connection of cli_client(). */
-int cli_call(struct cli *cli, const char *method, const char *path, const json_t *body,
-             json_t **out, struct sw_err *err);
+[[nodiscard]] int cli_call(struct cli *cli, const char *method, const char *path,
+                           const json_t *body, json_t **out, struct sw_err *err);
 /** cli_get() - cli_call("GET", path). */
-int cli_get(struct cli *cli, const char *path, json_t **out, struct sw_err *err);
+[[nodiscard]] int cli_get(struct cli *cli, const char *path, json_t **out, struct sw_err *err);
 
 /** cli_stream() - client_stream() on the connection of cli_client(). */
-int cli_stream(struct cli *cli, const struct client_stream *s, struct sw_err *err);
+[[nodiscard]] int cli_stream(struct cli *cli, const struct client_stream *s, struct sw_err *err);
 
 /* The groups, one per file. */
 extern const struct command cmd_swarm[];

@@ -41,21 +41,22 @@ extern const struct option cmd_ids_options[];     /* --format and --quiet */
 extern const struct option cmd_names_options[];   /* the same for objects without an ID */
 
 /** cmd_check_timeout() - an option.check that refuses a negative duration. */
-int cmd_check_timeout(const char *value, struct sw_err *err);
+[[nodiscard]] int cmd_check_timeout(const char *value, struct sw_err *err);
 /** cmd_filters() - the --filter options as the API's object. Returned. */
-int cmd_filters(const struct args *args, json_t **out, struct sw_err *err);
+[[nodiscard]] int cmd_filters(const struct args *args, json_t **out, struct sw_err *err);
 /** cmd_list() - GET @path with @filters. */
-int cmd_list(struct cli *cli, const char *path, const json_t *filters, json_t **out,
-             struct sw_err *err);
+[[nodiscard]] int cmd_list(struct cli *cli, const char *path, const json_t *filters, json_t **out,
+                           struct sw_err *err);
 /** cmd_table() - print @rows with the options --format and --quiet. */
-int cmd_table(const struct table *t, const json_t *rows, const struct args *args,
-              struct sw_err *err);
+[[nodiscard]] int cmd_table(const struct table *t, const json_t *rows, const struct args *args,
+                            struct sw_err *err);
 /** cmd_format() - the option --format. Without it and without --quiet, the key @setting of
  * config.json, such as "psFormat", or "". Release with sw_free(). */
 char *cmd_format(const struct args *args, const char *setting);
 /** cmd_table_configured() - like cmd_table(), with the format of cmd_format(). */
-int cmd_table_configured(const struct table *t, const json_t *rows, const struct args *args,
-                         const char *setting, struct sw_err *err);
+[[nodiscard]] int cmd_table_configured(const struct table *t, const json_t *rows,
+                                       const struct args *args, const char *setting,
+                                       struct sw_err *err);
 struct cmd_listing {
     const char *path;
     const struct table *table;
@@ -65,12 +66,12 @@ struct cmd_listing {
 };
 
 /** cmd_ls() - list the objects that match --filter, and print a row for each. */
-int cmd_ls(struct cli *cli, const struct args *args, const struct cmd_listing *l,
-           struct sw_err *err);
+[[nodiscard]] int cmd_ls(struct cli *cli, const struct args *args, const struct cmd_listing *l,
+                         struct sw_err *err);
 
 /** cmd_call() - cli_call() for a @route such as "POST /services/{}/run", with the escaped @name for "{}". */
-int cmd_call(struct cli *cli, const char *route, const char *name, const json_t *body, json_t **out,
-             struct sw_err *err);
+[[nodiscard]] int cmd_call(struct cli *cli, const char *route, const char *name, const json_t *body,
+                           json_t **out, struct sw_err *err);
 /** cmd_query_flag() - append "@key=1" to the query of @url if the switch @option is on. */
 void cmd_query_flag(struct sw_buf *url, const char *key, const struct args *args,
                     const char *option);
@@ -78,16 +79,17 @@ void cmd_query_flag(struct sw_buf *url, const char *key, const struct args *args
 void cmd_query_value(struct sw_buf *url, const char *key, const struct args *args,
                      const char *option);
 /** cmd_upload_buffer() - a client_stream.on_upload that consumes the struct sw_buf @buffer. */
-ssize_t cmd_upload_buffer(void *buffer, char *out, size_t room);
+[[nodiscard]] ssize_t cmd_upload_buffer(void *buffer, char *out, size_t room);
 
 /** cmd_get() - GET <before><name>. @before: "/nodes/" */
-int cmd_get(struct cli *cli, const char *before, const char *name, json_t **out,
-            struct sw_err *err);
+[[nodiscard]] int cmd_get(struct cli *cli, const char *before, const char *name, json_t **out,
+                          struct sw_err *err);
 /** cmd_post() - POST @path with @body; the answer is dropped. */
-int cmd_post(struct cli *cli, const char *path, const json_t *body, struct sw_err *err);
+[[nodiscard]] int cmd_post(struct cli *cli, const char *path, const json_t *body,
+                           struct sw_err *err);
 /** cmd_delete() - DELETE <before><name><after>, and print the answer's warnings and then @name. */
-int cmd_delete(struct cli *cli, const char *before, const char *name, const char *after,
-               struct sw_err *err);
+[[nodiscard]] int cmd_delete(struct cli *cli, const char *before, const char *name,
+                             const char *after, struct sw_err *err);
 /** cmd_exit_on_interrupt() - from now on, SIGINT prints @text (borrowed) and ends the process. */
 void cmd_exit_on_interrupt(const char *text);
 
@@ -109,16 +111,16 @@ struct inspection {
 
 /** cmd_inspect() - print all operands as one JSON array, or by --format or --pretty. Without operands, it
  * prints the one object at @how.path. */
-int cmd_inspect(struct cli *cli, const struct args *args, struct inspection how,
-                struct sw_err *err);
+[[nodiscard]] int cmd_inspect(struct cli *cli, const struct args *args, struct inspection how,
+                              struct sw_err *err);
 /** cmd_inspect_names() - the same with the names in @names. */
-int cmd_inspect_names(struct cli *cli, const struct strv *names, const char *format,
-                      struct inspection how, struct sw_err *err);
+[[nodiscard]] int cmd_inspect_names(struct cli *cli, const struct strv *names, const char *format,
+                                    struct inspection how, struct sw_err *err);
 /** cmd_expand() - append @path to @url, with the escaped @name for "{}". */
 void cmd_expand(struct sw_buf *url, const char *path, const char *name);
 /** inspect_path() - GET @path, with @name for "{}", into @raw. */
-int inspect_path(struct cli *cli, const char *path, const char *name, struct sw_buf *raw,
-                 struct sw_err *err);
+[[nodiscard]] int inspect_path(struct cli *cli, const char *path, const char *name,
+                               struct sw_buf *raw, struct sw_err *err);
 
 /** cmd_id() - 12 characters of an id, or all of it. Returned. */
 char *cmd_id(const char *id, bool full);
@@ -138,19 +140,20 @@ const char *cmd_label(const json_t *object, const char *key);
 /** cmd_labels() - "a=b,c=d". Returned. */
 char *cmd_labels(const json_t *labels);
 /** cmd_read() - a whole file; "-" is standard input. At most @max bytes. */
-int cmd_read(const char *path, size_t max, struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int cmd_read(const char *path, size_t max, struct sw_buf *out, struct sw_err *err);
 /** cmd_write() - save @text with output_file_save(), without flags. Return: 0; -errno. */
-int cmd_write(const char *path, const char *text, struct sw_err *err);
+[[nodiscard]] int cmd_write(const char *path, const char *text, struct sw_err *err);
 /** cmd_cwd() - the working directory, with symbolic links resolved; "/" if it is unknown. Returned. */
 char *cmd_cwd(void);
 /** cmd_absolute() - @path as an absolute path without "." and ".." components. Symbolic links are
  * not resolved. Release with sw_free(). */
 char *cmd_absolute(const char *path);
 /** cmd_env() - append the variables of --env-file and --env to @out; --env takes precedence. */
-int cmd_env(const struct cli *cli, const struct args *args, struct strv *out, struct sw_err *err);
+[[nodiscard]] int cmd_env(const struct cli *cli, const struct args *args, struct strv *out,
+                          struct sw_err *err);
 /** cmd_label_options() - add the labels of --label-file and --label to the object @labels. */
-int cmd_label_options(const struct cli *cli, const struct args *args, json_t *labels,
-                      struct sw_err *err);
+[[nodiscard]] int cmd_label_options(const struct cli *cli, const struct args *args, json_t *labels,
+                                    struct sw_err *err);
 /** cmd_confirm() - ask on the terminal; no input means no. */
 bool cmd_confirm(const char *question);
 const char *cmd_getenv(void *unused, const char *name); /* an env_lookup */

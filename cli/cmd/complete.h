@@ -14,7 +14,7 @@
 
 /** complete_words() - print the candidates for the last word of @argv. May query the daemon for
  * object names, with a timeout of a few seconds. Return: the exit status. */
-int complete_words(struct cli *cli, char *const *argv, size_t argc);
-int complete_run_script(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int complete_words(struct cli *cli, char *const *argv, size_t argc);
+[[nodiscard]] int complete_run_script(struct cli *cli, const struct args *args, struct sw_err *err);
 
 #endif

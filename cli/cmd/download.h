@@ -10,9 +10,9 @@
  * @file:   "" for standard output, which must not be a terminal
  * @failed: prefix of the error message if the file cannot be opened
  */
-int download(struct cli *cli, const char *path, const char *file, const char *failed,
-             struct sw_err *err);
+[[nodiscard]] int download(struct cli *cli, const char *path, const char *file, const char *failed,
+                           struct sw_err *err);
 /** download_to_stdout() - write the response to GET @path to standard output, even to a terminal. */
-int download_to_stdout(struct cli *cli, const char *path, struct sw_err *err);
+[[nodiscard]] int download_to_stdout(struct cli *cli, const char *path, struct sw_err *err);
 
 #endif

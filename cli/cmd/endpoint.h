@@ -11,7 +11,7 @@
 /** endpoint_find() - set the context, host and TLS settings of @cli. If the context cannot be read,
  * the error is stored in cli->endpoint_error, so that only commands that need a daemon fail.
  * Return: 0; SW_E_INVALID for conflicting options. */
-int endpoint_find(struct cli *cli, const struct args *global, struct sw_err *err);
+[[nodiscard]] int endpoint_find(struct cli *cli, const struct args *global, struct sw_err *err);
 /** endpoint_default() - like endpoint_find(), but always selects the "default" context. */
 void endpoint_default(struct cli *cli, const struct args *global);
 /** endpoint_of_context() - like endpoint_find(), for the stored context @name. @cli has no endpoint

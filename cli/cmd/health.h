@@ -7,6 +7,6 @@
 #include "cli/cmd/option.h"
 
 /** health_options() - apply the options to the "Healthcheck" member of @container. */
-int health_options(json_t *container, const struct args *args, struct sw_err *err);
+[[nodiscard]] int health_options(json_t *container, const struct args *args, struct sw_err *err);
 
 #endif

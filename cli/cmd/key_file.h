@@ -12,10 +12,10 @@
  *
  * Return: 0; SW_E_INVALID for an empty path or a symbolic link to a file; -errno.
  */
-int key_file_open(struct output_file *f, const char *path, struct sw_err *err);
+[[nodiscard]] int key_file_open(struct output_file *f, const char *path, struct sw_err *err);
 
 /** key_file_commit() - write @text and commit @f. An existing file with other content is kept as
  * PATH.N, with a message. Return: 0; -errno. */
-int key_file_commit(struct output_file *f, const char *text, struct sw_err *err);
+[[nodiscard]] int key_file_commit(struct output_file *f, const char *text, struct sw_err *err);
 
 #endif

@@ -23,11 +23,11 @@ const char *names_service(struct names *n, const char *id);
 /** names_node_in_use() - the id of the node that answers requests, which a failover changes.
  * @out: returned, release with sw_free()
  * Return: 0; the API's error; SW_E_UNAVAILABLE if the daemon reports no node ID. */
-int names_node_in_use(struct cli *cli, char **out, struct sw_err *err);
+[[nodiscard]] int names_node_in_use(struct cli *cli, char **out, struct sw_err *err);
 /** names_self() - "self" becomes the id of the context's own host, also after a failover; any other
  * @name is copied.
  * @out: returned, release with sw_free()
  * Return: 0; as names_node_in_use(); SW_E_UNAVAILABLE if the context has not recorded that id. */
-int names_self(struct cli *cli, const char *name, char **out, struct sw_err *err);
+[[nodiscard]] int names_self(struct cli *cli, const char *name, char **out, struct sw_err *err);
 
 #endif

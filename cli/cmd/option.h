@@ -73,8 +73,8 @@ struct args {
  * @interspersed: options may come after the first operand
  * Return: 0; ARGS_HELP when --help was among them; SW_E_INVALID in Docker's words. */
 #define ARGS_HELP 1
-int args_parse(struct args *a, const struct option *options, size_t n_options, char *const *argv,
-               size_t argc, bool interspersed, struct sw_err *err);
+[[nodiscard]] int args_parse(struct args *a, const struct option *options, size_t n_options,
+                             char *const *argv, size_t argc, bool interspersed, struct sw_err *err);
 void args_fini(struct args *a);
 
 /* Getters. An option that the command's table lacks counts as not given. */

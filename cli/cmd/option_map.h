@@ -33,8 +33,8 @@ bool option_map_any(const struct args *args, const struct option_map *places, si
 json_t *option_map_pairs(json_t *object, const struct strv *pairs);
 /** option_map_parse() - append each of @values, converted by @parse, to the array at @path of @object. Without
  * values, no array is created. */
-int option_map_parse(json_t *object, const char *path, const struct strv *values,
-                     int (*parse)(const char *s, json_t **out, struct sw_err *err),
-                     struct sw_err *err);
+[[nodiscard]] int option_map_parse(json_t *object, const char *path, const struct strv *values,
+                                   int (*parse)(const char *s, json_t **out, struct sw_err *err),
+                                   struct sw_err *err);
 
 #endif

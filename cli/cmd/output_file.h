@@ -40,20 +40,22 @@ struct output_file {     /* initialize with {0} */
  *
  * Return: 0; SW_E_INVALID for a refused terminal; -errno.
  */
-int output_file_open(struct output_file *f, const char *path, unsigned flags, struct sw_err *err);
+[[nodiscard]] int output_file_open(struct output_file *f, const char *path, unsigned flags,
+                                   struct sw_err *err);
 /** output_file_write() - append @len bytes. Return: 0; -errno. */
-int output_file_write(struct output_file *f, const void *data, size_t len, struct sw_err *err);
+[[nodiscard]] int output_file_write(struct output_file *f, const void *data, size_t len,
+                                    struct sw_err *err);
 /** output_file_sync() - sync the content, without giving the file its name. Return: 0; -errno. */
-int output_file_sync(struct output_file *f, struct sw_err *err);
+[[nodiscard]] int output_file_sync(struct output_file *f, struct sw_err *err);
 /** output_file_commit() - sync the file, give it its name and sync the directory. Return: 0;
  * -errno. */
-int output_file_commit(struct output_file *f, struct sw_err *err);
+[[nodiscard]] int output_file_commit(struct output_file *f, struct sw_err *err);
 /** output_file_fini() - close the file, and delete a new one unless it was committed. */
 void output_file_fini(struct output_file *f);
 
 /** output_file_save() - open, write and commit a file in one call. */
-int output_file_save(const char *path, unsigned flags, const void *data, size_t len,
-                     struct sw_err *err);
+[[nodiscard]] int output_file_save(const char *path, unsigned flags, const void *data, size_t len,
+                                   struct sw_err *err);
 
 /** output_file_check_tar_name() - print a warning if @path, which gets a plain tar archive, has the
  * suffix of a compressed file. */

@@ -14,8 +14,8 @@ struct pack; /* opaque */
  * @out:  returned; release with pack_close()
  * @plan: borrowed; renames the entries, which otherwise start with the last component of @path
  */
-int pack_open(struct pack **out, const char *path, const struct copy_plan *plan,
-              struct sw_err *err);
+[[nodiscard]] int pack_open(struct pack **out, const char *path, const struct copy_plan *plan,
+                            struct sw_err *err);
 enum pack_skip { PACK_TAKE, PACK_SKIP, PACK_SKIP_ALL /* also skip a directory's contents */ };
 /** pack_filter() - let @skips decide which entries to omit. It gets paths relative to the root. */
 void pack_filter(struct pack *p, enum pack_skip (*skips)(void *arg, const char *below), void *arg);
@@ -28,9 +28,10 @@ void pack_exact(struct pack *p, struct sw_err *why);
 /** pack_measure() - check that every file can be read, without reading it.
  * @bytes: the sum of their sizes. @entries: their number, with directories and links.
  * Return: 0; as @why of pack_exact(). */
-int pack_measure(const struct pack *p, uint64_t *bytes, uint64_t *entries, struct sw_err *err);
+[[nodiscard]] int pack_measure(const struct pack *p, uint64_t *bytes, uint64_t *entries,
+                               struct sw_err *err);
 /** pack_read() - produce the next bytes of the archive; usable as client_stream.on_upload. */
-ssize_t pack_read(void *pack, char *out, size_t room);
+[[nodiscard]] ssize_t pack_read(void *pack, char *out, size_t room);
 uint64_t pack_size(const struct pack *p);         /* bytes produced so far */
 uint64_t pack_content_size(const struct pack *p); /* how much of pack_measure() that covers */
 void pack_close(struct pack *p);
@@ -43,10 +44,11 @@ struct unpack; /* opaque */
 /** unpack_open() - start extracting into @plan->folder. A malicious archive cannot write outside
  * that directory: ".." is rejected and symbolic links are never followed. Ownership is not
  * restored. @plan: borrowed. @out: returned, release with unpack_close(). */
-int unpack_open(struct unpack **out, const struct copy_plan *plan, struct sw_err *err);
-int unpack_push(struct unpack *u, const char *data, size_t n, struct sw_err *err);
+[[nodiscard]] int unpack_open(struct unpack **out, const struct copy_plan *plan,
+                              struct sw_err *err);
+[[nodiscard]] int unpack_push(struct unpack *u, const char *data, size_t n, struct sw_err *err);
 /** unpack_end() - check that the archive is complete and set the modes and times of directories. */
-int unpack_end(struct unpack *u, struct sw_err *err);
+[[nodiscard]] int unpack_end(struct unpack *u, struct sw_err *err);
 void unpack_close(struct unpack *u);
 
 #endif

@@ -10,8 +10,8 @@
 
 /** since_format() - Unix seconds with nine decimals; @out: returned, release with sw_free().
  * @now_ns: what a duration is relative to. A date without zone is in local time. */
-int since_format(const char *s, int64_t now_ns, char **out, struct sw_err *err);
+[[nodiscard]] int since_format(const char *s, int64_t now_ns, char **out, struct sw_err *err);
 /** since_query() - append --since and --until to the query of @url, if they were given. */
-int since_query(struct sw_buf *url, const struct args *args, struct sw_err *err);
+[[nodiscard]] int since_query(struct sw_buf *url, const struct args *args, struct sw_err *err);
 
 #endif

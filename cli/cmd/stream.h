@@ -19,12 +19,12 @@ void json_lines_init(struct json_lines *l, FILE *out, bool quiet);
 void json_lines_fini(struct json_lines *l);
 /** json_lines_push() - a client_stream's on_data with the struct as argument.
  * Return: 0; SW_E_INTERNAL with the text of an error object; SW_E_PROTOCOL. */
-int json_lines_push(void *lines, const char *data, size_t n, struct sw_err *err);
+[[nodiscard]] int json_lines_push(void *lines, const char *data, size_t n, struct sw_err *err);
 /** json_lines_end() - what is left when the answer ended without a newline. */
-int json_lines_end(struct json_lines *l, struct sw_err *err);
+[[nodiscard]] int json_lines_end(struct json_lines *l, struct sw_err *err);
 
 /** stream_request() - send the request @s and print its progress messages to @out. */
-int stream_request(struct cli *cli, struct client_stream *s, FILE *out, bool quiet,
-                   struct sw_err *err);
+[[nodiscard]] int stream_request(struct cli *cli, struct client_stream *s, FILE *out, bool quiet,
+                                 struct sw_err *err);
 
 #endif

@@ -24,12 +24,12 @@ struct terminal {
 char *terminal_keys(const struct args *args);
 /** terminal_check() - Return: 0; SW_E_INVALID if @in and @tty are set but stdin is not a
  * terminal. */
-int terminal_check(bool in, bool tty, struct sw_err *err);
+[[nodiscard]] int terminal_check(bool in, bool tty, struct sw_err *err);
 /** terminal_hold_signals() - block the signals to be forwarded, so that they stay pending until
  * terminal_run() delivers them. */
 void terminal_hold_signals(const struct terminal *s);
 /** terminal_run() - relay the streams until the process ends or the user detaches.
  * Return: 0; TERMINAL_DETACHED; < 0 on errors. */
-int terminal_run(struct cli *cli, const struct terminal *s, struct sw_err *err);
+[[nodiscard]] int terminal_run(struct cli *cli, const struct terminal *s, struct sw_err *err);
 
 #endif

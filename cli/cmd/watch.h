@@ -12,8 +12,8 @@
 
 /** watch_until() - poll_until() for a check that only reads services, tasks and nodes, and does not change the
  * deadline. @o->client must not be NULL. Return: as poll_until(). */
-int watch_until(const struct poll_options *o, struct sw_err *err);
+[[nodiscard]] int watch_until(const struct poll_options *o, struct sw_err *err);
 /** watch_get() - cli_get(), which during such a check takes the response from the stream if it can. */
-int watch_get(struct cli *cli, const char *path, json_t **out, struct sw_err *err);
+[[nodiscard]] int watch_get(struct cli *cli, const char *path, json_t **out, struct sw_err *err);
 
 #endif

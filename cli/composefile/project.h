@@ -31,23 +31,24 @@ struct project_options {
  *
  * Return: 0; SW_E_INVALID; an error of o->world->read().
  */
-int project_load(const struct project_options *o, json_t **model, json_t **inactive,
-                 struct sw_err *err);
+[[nodiscard]] int project_load(const struct project_options *o, json_t **model, json_t **inactive,
+                               struct sw_err *err);
 /** project_load_tree() - like project_load(), but the result keeps its positions. @out: returned; it
  * borrows the file names that are added to @paths. */
-int project_load_tree(const struct project_options *o, struct strv *paths, struct yn **out,
-                      struct sw_err *err);
+[[nodiscard]] int project_load_tree(const struct project_options *o, struct strv *paths,
+                                    struct yn **out, struct sw_err *err);
 /** project_name() - the name that project_load() would give the project. @out: release with sw_free(),
  * also on failure. Return: as project_load(). */
-int project_name(const struct project_options *o, char **out, struct sw_err *err);
+[[nodiscard]] int project_name(const struct project_options *o, char **out, struct sw_err *err);
 /** project_build_section() - the "build" of a service in a stack file, read as in a compose file.
  * @dir: absolute, for relative paths. @out: returned, as in the model. Return: 0; SW_E_INVALID. */
-int project_build_section(const struct yn *build, const char *dir, const struct compose_world *w,
-                          json_t **out, struct sw_err *err);
+[[nodiscard]] int project_build_section(const struct yn *build, const char *dir,
+                                        const struct compose_world *w, json_t **out,
+                                        struct sw_err *err);
 /** project_dotenv() - append the variables of the file @path to @out. A missing file is an error
  * only if @required. Return: 0; an error of read() or dotenv_parse(). */
-int project_dotenv(const struct compose_world *w, const char *path, bool required, struct strv *out,
-                   struct sw_err *err);
+[[nodiscard]] int project_dotenv(const struct compose_world *w, const char *path, bool required,
+                                 struct strv *out, struct sw_err *err);
 /** project_yaml() - append @model to @out as a compose file. The caller escapes '$' as "$$". */
 void project_yaml(const json_t *model, struct sw_buf *out);
 /** project_get() - the entry @name of a @section such as "services". Borrowed; NULL if absent. */

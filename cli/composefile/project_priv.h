@@ -11,8 +11,8 @@ void resolve_variables(struct yn *variables, const struct compose_world *w);
 /** resolve_project() - apply profiles, defaults and env files to the merged tree @root, and check
  * its references. @inactive: receives the services that no active profile selects.
  * Return: 0; SW_E_INVALID. */
-int resolve_project(struct yn *root, const struct project_options *o, json_t *inactive,
-                    struct sw_err *err);
+[[nodiscard]] int resolve_project(struct yn *root, const struct project_options *o,
+                                  json_t *inactive, struct sw_err *err);
 /** model_of() - the value @n of the row @s as part of the model. Returned. */
 json_t *model_of(const struct yn *n, const struct schema *s);
 /** model_add_extensions() - add the top-level "x-" keys of @root to @model, for "compose config".

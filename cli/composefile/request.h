@@ -18,8 +18,9 @@ struct request_names {
  * @service: a service of the model in which references to other services have been replaced with
  * containers.
  * Return: 0; SW_E_INVALID. */
-int request_container(const json_t *model, const json_t *service, const struct request_names *names,
-                      json_t **out, struct sw_err *err);
+[[nodiscard]] int request_container(const json_t *model, const json_t *service,
+                                    const struct request_names *names, json_t **out,
+                                    struct sw_err *err);
 json_t *request_network(const json_t *network);
 json_t *request_volume(const json_t *volume);
 /** request_file_target() - the path in the container of @use, an item of a service's "secrets" or

@@ -45,7 +45,7 @@ struct project_archive { /* {0} is empty */
 char *project_resolve(const char *dir, const char *source);
 
 /** project_tree_read() - examine the mounts of t->plan. Return: 0; as project_git_list(). */
-int project_tree_read(struct project_tree *t, struct sw_err *err);
+[[nodiscard]] int project_tree_read(struct project_tree *t, struct sw_err *err);
 void project_tree_fini(struct project_tree *t);
 
 /** project_is_declined() - whether --no-upload applies to @path, unless a mount below that option has it. */
@@ -53,8 +53,8 @@ bool project_is_declined(const struct project_tree *t, const char *path);
 
 /** project_archive_make() - pack @path, one of t->sources. Release @out also after a failure.
  * Return: 0; SW_E_INVALID if the user has to decide or a limit is exceeded; -errno. */
-int project_archive_make(struct project_tree *t, const char *path, struct project_archive *out,
-                         struct sw_err *err);
+[[nodiscard]] int project_archive_make(struct project_tree *t, const char *path,
+                                       struct project_archive *out, struct sw_err *err);
 void project_archive_fini(struct project_archive *a);
 
 /** project_shell_word() - @text, quoted for a shell if necessary. Release with sw_free(). */

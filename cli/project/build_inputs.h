@@ -22,7 +22,8 @@ const char *build_context_image(const char *value);
 char *build_context_ignore_file(const struct build_context *c);
 /** build_context_rules() - read that file. @out: must point to NULL, and stays so if the file cannot be read;
  * release with sw_ignore_free(). Return: 0; as sw_ignore_parse(). */
-int build_context_rules(const struct build_context *c, struct sw_ignore **out, struct sw_err *err);
+[[nodiscard]] int build_context_rules(const struct build_context *c, struct sw_ignore **out,
+                                      struct sw_err *err);
 /** build_context_select() - insert into @out up to 100 of the absolute @paths that COPY or ADD takes from @c, or with
  * @mounts also a bind mount of RUN. They need not exist. If the Dockerfile is invalid, there are none. */
 void build_context_select(const struct build_context *c, const struct strv *paths, bool mounts,

@@ -31,7 +31,7 @@ struct project_git { /* {0} is empty */
 /** project_git_list() - add what is tracked at or below @path, also in submodules.
  * Return: 0, also without Git or a repository; the errors of process_wait(); SW_E_INTERNAL if a
  * repository cannot be read. */
-int project_git_list(struct project_git *g, const char *path, struct sw_err *err);
+[[nodiscard]] int project_git_list(struct project_git *g, const char *path, struct sw_err *err);
 /** project_git_commit() - HEAD of the repository of @dir, with "-dirty" if tracked files differ from it.
  * Return: release with sw_free(); "" if Git does not say. */
 char *project_git_commit(const char *dir);

@@ -13,7 +13,7 @@ struct control_socket; /* opaque */
  * that has its default action.
  * @out: returned; release with control_socket_free()
  * Return: 0; -errno. */
-int control_socket_new(struct control_socket **out, struct sw_err *err);
+[[nodiscard]] int control_socket_new(struct control_socket **out, struct sw_err *err);
 
 /** control_socket_path() - where ssh is to create the socket. Borrowed from @s. */
 const char *control_socket_path(const struct control_socket *s);

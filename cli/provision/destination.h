@@ -13,7 +13,7 @@
 /** destination_parse() - validate @text, which may begin with "ssh://".
  * @out: returned; without the scheme, and with an IPv6 address in brackets
  * Return: 0; SW_E_INVALID. */
-int destination_parse(const char *text, char **out, struct sw_err *err);
+[[nodiscard]] int destination_parse(const char *text, char **out, struct sw_err *err);
 
 /** destination_of_url() - the destination of a daemon address. Return: NULL unless it is ssh://. */
 char *destination_of_url(const char *url);
@@ -53,7 +53,7 @@ char *destination_context_name(const char *destination);
  *
  * Return: 0; SW_E_INVALID for a malformed label; SW_E_NOT_FOUND if the node has no address.
  */
-int destination_of_node(const json_t *node, const char *user, const char *context, bool is_self,
-                        char **out, struct sw_err *err);
+[[nodiscard]] int destination_of_node(const json_t *node, const char *user, const char *context,
+                                      bool is_self, char **out, struct sw_err *err);
 
 #endif

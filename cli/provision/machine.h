@@ -27,14 +27,14 @@ struct login {
  *
  * Return: 0; SW_E_UNAVAILABLE with ssh's reason; SW_E_DEADLINE; -errno.
  */
-int machine_open(struct machine **out, const char *destination, const char *name,
-                 struct login *login, struct sw_err *err);
+[[nodiscard]] int machine_open(struct machine **out, const char *destination, const char *name,
+                               struct login *login, struct sw_err *err);
 void machine_free(struct machine *m);
 SW_DEFINE_CLEANUP(machine_free, struct machine *);
 
 /** machine_become_root() - run all later steps as root, with sudo unless the user is root. Asks for
  * the password if sudo needs one. Return: 0; SW_E_PERMISSION with the reason; as password_prompt(). */
-int machine_become_root(struct machine *m, struct sw_err *err);
+[[nodiscard]] int machine_become_root(struct machine *m, struct sw_err *err);
 
 /** machine_user() - the name of the user who is logged in; "" for root. Borrowed. */
 const char *machine_user(const struct machine *m);
@@ -56,16 +56,16 @@ void machine_say(const struct machine *m, const char *fmt, ...)
  * Return: 0; SW_E_PRECONDITION with the script's error; SW_E_UNAVAILABLE if the connection is lost;
  * SW_E_DEADLINE; -errno.
  */
-int machine_step(struct machine *m, const char *const *words, const char *input,
-                 struct sw_buf *output, struct sw_err *err);
+[[nodiscard]] int machine_step(struct machine *m, const char *const *words, const char *input,
+                               struct sw_buf *output, struct sw_err *err);
 #define MACHINE_WORDS(...) ((const char *const[]){ __VA_ARGS__, NULL })
 
 /** machine_facts() - run the step "facts". Return: as machine_step() and facts_parse(). */
-int machine_facts(struct machine *m, struct facts *out, struct sw_err *err);
+[[nodiscard]] int machine_facts(struct machine *m, struct facts *out, struct sw_err *err);
 
 /** machine_install() - copy and install the package whose bytes are @package (borrowed), and start
  * its swarmd. Return: as machine_step(). */
-int machine_install(struct machine *m, const struct sw_buf *package, bool allow_downgrade,
-                    struct sw_err *err);
+[[nodiscard]] int machine_install(struct machine *m, const struct sw_buf *package,
+                                  bool allow_downgrade, struct sw_err *err);
 
 #endif

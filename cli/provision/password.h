@@ -14,10 +14,10 @@
 /** password_prompt() - show @prompt on the controlling terminal and read a line without echo.
  * Return: 0; PASSWORD_NO_TERMINAL; SW_E_CANCELED after Ctrl-C or Ctrl-D; SW_E_DEADLINE after five
  * minutes. */
-int password_prompt(const char *prompt, struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int password_prompt(const char *prompt, struct sw_buf *out, struct sw_err *err);
 
 /** password_read() - read the first line of the file @path, or of standard input if it is "-".
  * Return: 0; SW_E_INVALID if it is empty or too long; SW_E_DEADLINE; -errno. */
-int password_read(const char *path, struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int password_read(const char *path, struct sw_buf *out, struct sw_err *err);
 
 #endif

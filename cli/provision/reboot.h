@@ -48,24 +48,24 @@ const json_t *reboot_next(const json_t *nodes, const struct strv *pending,
 /** reboot_check_allowed() - check that @node may be rebooted.
  * @warnings: what the user should know beforehand is added
  * Return: 0; SW_E_PRECONDITION with the reason and the remedy. */
-int reboot_check_allowed(const struct reboot_cluster *c, const json_t *node, struct strv *warnings,
-                         struct sw_err *err);
+[[nodiscard]] int reboot_check_allowed(const struct reboot_cluster *c, const json_t *node,
+                                       struct strv *warnings, struct sw_err *err);
 
 /* The conditions that the command waits for, in their order.
  * Return: 0; REBOOT_PENDING; SW_E_PRECONDITION if the wait is useless. */
 
 /** reboot_check_idle() - no backup, restore or move needs @node, and no other node is being rebooted. */
-int reboot_check_idle(const struct reboot_cluster *c, const json_t *node,
-                      const struct reboot_before *b, struct sw_err *err);
+[[nodiscard]] int reboot_check_idle(const struct reboot_cluster *c, const json_t *node,
+                                    const struct reboot_before *b, struct sw_err *err);
 /** reboot_check_prepared() - @node is idle, has handed over all that it can, and runs no job. */
-int reboot_check_prepared(const struct reboot_cluster *c, const json_t *node,
-                          const struct reboot_before *b, struct sw_err *err);
+[[nodiscard]] int reboot_check_prepared(const struct reboot_cluster *c, const json_t *node,
+                                        const struct reboot_before *b, struct sw_err *err);
 /** reboot_check_returned() - @node has a new boot ID, and passes rollout_check_node(). */
-int reboot_check_returned(const struct reboot_cluster *c, const json_t *node,
-                          const struct reboot_before *b, struct sw_err *err);
+[[nodiscard]] int reboot_check_returned(const struct reboot_cluster *c, const json_t *node,
+                                        const struct reboot_before *b, struct sw_err *err);
 /** reboot_check_serving() - all that is in @b works again, on @node or elsewhere. */
-int reboot_check_serving(const struct reboot_cluster *c, const json_t *node,
-                         const struct reboot_before *b, struct sw_err *err);
+[[nodiscard]] int reboot_check_serving(const struct reboot_cluster *c, const json_t *node,
+                                       const struct reboot_before *b, struct sw_err *err);
 
 /** reboot_list_staying() - add to @out the ID of each replicated service that has a task running on @node. */
 void reboot_list_staying(const struct reboot_cluster *c, const json_t *node, struct strv *out);

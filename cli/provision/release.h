@@ -24,20 +24,21 @@ struct release { /* initialize with {0} */
  *
  * Return: 0, also if no release is known; SW_E_INVALID; -errno.
  */
-int release_init(struct release *r, const char *url, const char *key_file, struct sw_err *err);
+[[nodiscard]] int release_init(struct release *r, const char *url, const char *key_file,
+                               struct sw_err *err);
 void release_fini(struct release *r); /* usable with SW_CLEANUP() */
 
 /** release_check() - let @m download and verify its package, without installing it.
  * @version: set to the package's version
  * Return: 0; SW_E_NOT_FOUND if @m cannot reach the directory; otherwise as machine_step(), which
  * includes a wrong signature or checksum. */
-int release_check(const struct release *r, struct machine *m, char version[FACT_MAX],
-                  struct sw_err *err);
+[[nodiscard]] int release_check(const struct release *r, struct machine *m, char version[FACT_MAX],
+                                struct sw_err *err);
 
 /** release_install() - let @m download, verify and install its package, and start swarmd.
  * @version: from release_check(); it is an error if the directory now has another
  * Return: as machine_step(). */
-int release_install(const struct release *r, struct machine *m, const char *version,
-                    bool allow_downgrade, struct sw_err *err);
+[[nodiscard]] int release_install(const struct release *r, struct machine *m, const char *version,
+                                  bool allow_downgrade, struct sw_err *err);
 
 #endif

@@ -15,7 +15,7 @@ const json_t *rollout_find(const json_t *nodes, const char *id);
  * reachable if it is meant to be a manager.
  * @version: the version that it must run; NULL for any
  * Return: 0; SW_E_UNAVAILABLE with the first reason why not. */
-int rollout_check_node(const json_t *node, const char *version, struct sw_err *err);
+[[nodiscard]] int rollout_check_node(const json_t *node, const char *version, struct sw_err *err);
 
 /**
  * rollout_check_paths() - evaluate an answer of POST /nodes/{id}/ping
@@ -26,8 +26,8 @@ int rollout_check_node(const json_t *node, const char *version, struct sw_err *e
  *
  * Return: 0; SW_E_UNAVAILABLE, which names a peer that was not reached.
  */
-int rollout_check_paths(const json_t *report, const json_t *nodes, bool all, size_t *reached,
-                        struct sw_err *err);
+[[nodiscard]] int rollout_check_paths(const json_t *report, const json_t *nodes, bool all,
+                                      size_t *reached, struct sw_err *err);
 
 /**
  * rollout_next() - choose the next node to upgrade among the IDs in @pending
@@ -44,6 +44,6 @@ const json_t *rollout_next(const json_t *nodes, const struct strv *pending);
 /** rollout_check_quorum() - check that the managers keep their quorum while @node restarts.
  * Return: 0; ROLLOUT_PAUSES if all managers are reachable but too few for that, as with one or two;
  * SW_E_PRECONDITION, which names an unreachable manager. */
-int rollout_check_quorum(const json_t *nodes, const json_t *node, struct sw_err *err);
+[[nodiscard]] int rollout_check_quorum(const json_t *nodes, const json_t *node, struct sw_err *err);
 
 #endif

@@ -16,14 +16,15 @@ bool skew_is_over(const json_t *cluster);
 /** skew_is_upgrade() - true if going from the version @from to @to brings this client's release. */
 bool skew_is_upgrade(const char *from, const char *to);
 /** skew_check_deploy() - check that every node has this client's release. */
-int skew_check_deploy(const json_t *nodes, struct sw_err *err);
+[[nodiscard]] int skew_check_deploy(const json_t *nodes, struct sw_err *err);
 /** skew_check_node() - check that @version works with @who, which runs the version @running. */
-int skew_check_node(const char *who, const char *running, const char *version, struct sw_err *err);
+[[nodiscard]] int skew_check_node(const char *who, const char *running, const char *version,
+                                  struct sw_err *err);
 /** skew_check_package() - check that the cluster would accept a node with @version, and that this works
  * with every node that is not down. */
-int skew_check_package(const json_t *nodes, const json_t *cluster, const char *version,
-                       struct sw_err *err);
+[[nodiscard]] int skew_check_package(const json_t *nodes, const json_t *cluster,
+                                     const char *version, struct sw_err *err);
 /** skew_check_machine() - likewise for a machine on which @version is installed already. */
-int skew_check_machine(const json_t *nodes, const char *version, struct sw_err *err);
+[[nodiscard]] int skew_check_machine(const json_t *nodes, const char *version, struct sw_err *err);
 
 #endif

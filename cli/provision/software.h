@@ -22,7 +22,7 @@ enum software_state {
 const char *software_name(enum software program);
 /** software_parse() - add the programs in @text, such as "haproxy,drbd", to @set.
  * Return: 0; SW_E_INVALID. */
-int software_parse(const char *text, unsigned *set, struct sw_err *err);
+[[nodiscard]] int software_parse(const char *text, unsigned *set, struct sw_err *err);
 /** software_version() - Return: borrowed; "" if it is not known. For DRBD, that of the kernel module. */
 const char *software_version(const json_t *node, enum software program);
 /** software_check() - @why: unless the program is usable, a clause such as "restic is not installed" is appended.

@@ -13,15 +13,15 @@
  *
  * Return: 0; SW_E_INVALID if there is no package with a name of the right form; -errno.
  */
-int source_add_named(struct strv *files, const char *path, struct sw_err *err);
+[[nodiscard]] int source_add_named(struct strv *files, const char *path, struct sw_err *err);
 
 /** source_choose_named() - the file for @arch among @files. @out: borrowed from @files.
  * Return: 0; SW_E_NOT_FOUND, which says how to build it. */
-int source_choose_named(const struct strv *files, const char *arch, const char **out,
-                        struct sw_err *err);
+[[nodiscard]] int source_choose_named(const struct strv *files, const char *arch, const char **out,
+                                      struct sw_err *err);
 
 /** source_read() - append the package file @path to @out. Return: 0; -errno. */
-int source_read(const char *path, struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int source_read(const char *path, struct sw_buf *out, struct sw_err *err);
 
 struct source_query {
     const struct machine *target; /* for messages */
@@ -40,6 +40,6 @@ struct source_query {
  *
  * Return: 0; SW_E_NOT_FOUND, which says what to do; as machine_step().
  */
-int source_find(const struct source_query *q, struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int source_find(const struct source_query *q, struct sw_buf *out, struct sw_err *err);
 
 #endif

@@ -23,13 +23,13 @@ struct tmpl_options {
 
 /** tmpl_parse() - @out: returned, release with tmpl_free(). @text: copied.
  * Return: 0; SW_E_INVALID with Go's wording of the place. */
-int tmpl_parse(struct tmpl **out, const char *text, struct sw_err *err);
+[[nodiscard]] int tmpl_parse(struct tmpl **out, const char *text, struct sw_err *err);
 void tmpl_free(struct tmpl *t);
 SW_DEFINE_CLEANUP(tmpl_free, struct tmpl *);
 
 /** tmpl_exec() - append the result for @dot. Return: 0; SW_E_INVALID, @out then holds a part. */
-int tmpl_exec(const struct tmpl *t, const json_t *dot, const struct tmpl_options *opt,
-              struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int tmpl_exec(const struct tmpl *t, const json_t *dot, const struct tmpl_options *opt,
+                            struct sw_buf *out, struct sw_err *err);
 
 /** tmpl_unescape() - "\t" and "\n" written as two characters become the control characters,
  * except in the quoted literals of an action. */

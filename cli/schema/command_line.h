@@ -21,7 +21,7 @@ struct command_line_operators {
 
 /** command_line_split() - append the words of @text to @out, and fill @found.
  * Return: 0; SW_E_INVALID if a quote or a substitution is not closed. */
-int command_line_split(const char *text, struct strv *out, struct command_line_operators *found,
-                       struct sw_err *err);
+[[nodiscard]] int command_line_split(const char *text, struct strv *out,
+                                     struct command_line_operators *found, struct sw_err *err);
 
 #endif

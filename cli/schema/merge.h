@@ -15,6 +15,6 @@ void merge(struct yn **base, const struct yn *over, const struct schema *s,
            enum file_format format);
 /** merge_finish() - after the last compose file: remove the values tagged "!reset" and duplicate
  * list items. Return: 0; SW_E_INVALID if a required key is missing. */
-int merge_finish(struct yn *n, const struct schema *s, struct sw_err *err);
+[[nodiscard]] int merge_finish(struct yn *n, const struct schema *s, struct sw_err *err);
 
 #endif

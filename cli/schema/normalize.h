@@ -40,7 +40,7 @@ struct normalizer {
  *
  * Return: 0; SW_E_INVALID.
  */
-int normalize(const struct normalizer *x, struct yn **n, const struct schema *s);
+[[nodiscard]] int normalize(const struct normalizer *x, struct yn **n, const struct schema *s);
 /** normalize_source() - like normalize_path(), but also expands a leading "~". Returned. */
 char *normalize_source(const char *s, const char *dir, const struct compose_world *w);
 /** normalize_path() - @path seen from @dir, cleaned. Returned. */

@@ -44,8 +44,8 @@ struct copy_plan {
  *
  * Return: 0; SW_E_INVALID if Docker's rules forbid the copy.
  */
-int copy_plan(const struct copy_end *from, const char *named, const struct copy_end *to,
-              struct copy_plan *out, struct sw_err *err);
+[[nodiscard]] int copy_plan(const struct copy_end *from, const char *named,
+                            const struct copy_end *to, struct copy_plan *out, struct sw_err *err);
 void copy_plan_fini(struct copy_plan *p);
 /** copy_name() - the name of the entry @name after renaming. Returned. */
 char *copy_name(const struct copy_plan *p, const char *name);

@@ -16,39 +16,40 @@
  * @cwd:  the base of a source that starts with "."
  * @bind: returned; NULL for an anonymous volume
  */
-int bind_parse(const char *s, const char *cwd, char **bind, struct sw_err *err);
+[[nodiscard]] int bind_parse(const char *s, const char *cwd, char **bind, struct sw_err *err);
 
 /** device_parse() - "/dev/fuse[:/dev/other][:rwm]" -> {PathOnHost, PathInContainer,
  * CgroupPermissions}. */
-int device_parse(const char *s, json_t **out, struct sw_err *err);
-int device_rule_check(const char *s, struct sw_err *err); /* "c 1:3 rwm" */
+[[nodiscard]] int device_parse(const char *s, json_t **out, struct sw_err *err);
+[[nodiscard]] int device_rule_check(const char *s, struct sw_err *err); /* "c 1:3 rwm" */
 
 /** gpus_parse() - "all", "2", "device=0,capabilities=utility" -> {Driver, Count, DeviceIDs,
  * Capabilities, Options}. */
-int gpus_parse(const char *s, json_t **out, struct sw_err *err);
-int gpus_check(const char *s, struct sw_err *err);
+[[nodiscard]] int gpus_parse(const char *s, json_t **out, struct sw_err *err);
+[[nodiscard]] int gpus_check(const char *s, struct sw_err *err);
 
 /** rate_parse() - "/dev/sda:1mb" -> {Path, Rate}. */
-int rate_parse(const char *s, json_t **out, struct sw_err *err);
-int rate_check(const char *s, struct sw_err *err);
+[[nodiscard]] int rate_parse(const char *s, json_t **out, struct sw_err *err);
+[[nodiscard]] int rate_check(const char *s, struct sw_err *err);
 /** iops_parse() - "/dev/sda:1000" -> {Path, Rate}. */
-int iops_parse(const char *s, json_t **out, struct sw_err *err);
-int iops_check(const char *s, struct sw_err *err);
+[[nodiscard]] int iops_parse(const char *s, json_t **out, struct sw_err *err);
+[[nodiscard]] int iops_check(const char *s, struct sw_err *err);
 /** weight_parse() - "/dev/sda:500" -> {Path, Weight}. */
-int weight_parse(const char *s, json_t **out, struct sw_err *err);
-int weight_check(const char *s, struct sw_err *err);
+[[nodiscard]] int weight_parse(const char *s, json_t **out, struct sw_err *err);
+[[nodiscard]] int weight_check(const char *s, struct sw_err *err);
 
 /** restart_parse() - "on-failure:3" -> {Name, MaximumRetryCount}. */
-int restart_parse(const char *s, json_t **out, struct sw_err *err);
+[[nodiscard]] int restart_parse(const char *s, json_t **out, struct sw_err *err);
 /** swap_parse() - like text_bytes(), but also accepts "-1" for unlimited. */
-int swap_parse(const char *s, int64_t *bytes, struct sw_err *err);
-int swap_check(const char *s, struct sw_err *err);
+[[nodiscard]] int swap_parse(const char *s, int64_t *bytes, struct sw_err *err);
+[[nodiscard]] int swap_check(const char *s, struct sw_err *err);
 
 bool mac_is_valid(const char *s);
 
-int attach_check(const char *s, struct sw_err *err); /* stdin, stdout or stderr, in any case */
-int link_check(const char *s, struct sw_err *err);   /* "container[:alias]" */
-int sysctl_check(const char *s, struct sw_err *err); /* only namespaced sysctls */
-int domain_check(const char *s, struct sw_err *err); /* for --dns-search */
+[[nodiscard]] int attach_check(const char *s,
+                               struct sw_err *err); /* stdin, stdout or stderr, in any case */
+[[nodiscard]] int link_check(const char *s, struct sw_err *err);   /* "container[:alias]" */
+[[nodiscard]] int sysctl_check(const char *s, struct sw_err *err); /* only namespaced sysctls */
+[[nodiscard]] int domain_check(const char *s, struct sw_err *err); /* for --dns-search */
 
 #endif

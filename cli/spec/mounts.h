@@ -9,7 +9,7 @@
 /** mounts_parse() - one Mount object.
  * @cwd: what a bind source that begins with "." is relative to; NULL leaves it as it is
  * @out: returned, release with json_decref() */
-int mounts_parse(const char *s, const char *cwd, json_t **out, struct sw_err *err);
-int mounts_check(const char *s, struct sw_err *err);
+[[nodiscard]] int mounts_parse(const char *s, const char *cwd, json_t **out, struct sw_err *err);
+[[nodiscard]] int mounts_check(const char *s, struct sw_err *err);
 
 #endif

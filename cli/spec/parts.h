@@ -11,41 +11,42 @@
 
 /** network_parse() - "on1" or "name=on1,alias=web,driver-opt=k=v" -> {Target, Aliases, DriverOpts}.
  */
-int network_parse(const char *s, json_t **out, struct sw_err *err);
-int network_check(const char *s, struct sw_err *err);
+[[nodiscard]] int network_parse(const char *s, json_t **out, struct sw_err *err);
+[[nodiscard]] int network_check(const char *s, struct sw_err *err);
 /** endpoint_parse() - like network_parse(), for a container's --network, which also accepts ip,
  * ip6, link-local-ip, mac-address and gw-priority -> Target and the members of
  * EndpointSettings. */
-int endpoint_parse(const char *s, json_t **out, struct sw_err *err);
-int endpoint_check(const char *s, struct sw_err *err);
+[[nodiscard]] int endpoint_parse(const char *s, json_t **out, struct sw_err *err);
+[[nodiscard]] int endpoint_check(const char *s, struct sw_err *err);
 
 /** file_ref_parse() - a secret or config: "name" or "source=a,target=b,uid=0,gid=0,mode=0400".
  * @kind: "Secret" or "Config" -> {File{Name,UID,GID,Mode}, SecretName}; the id is looked up later
  */
-int file_ref_parse(const char *s, const char *kind, json_t **out, struct sw_err *err);
-int secret_check(const char *s, struct sw_err *err);
-int config_check(const char *s, struct sw_err *err);
+[[nodiscard]] int file_ref_parse(const char *s, const char *kind, json_t **out, struct sw_err *err);
+[[nodiscard]] int secret_check(const char *s, struct sw_err *err);
+[[nodiscard]] int config_check(const char *s, struct sw_err *err);
 
 /** ulimit_parse() - "nofile=1024:2048" -> {Name, Hard, Soft}. */
-int ulimit_parse(const char *s, json_t **out, struct sw_err *err);
-int ulimit_check(const char *s, struct sw_err *err);
+[[nodiscard]] int ulimit_parse(const char *s, json_t **out, struct sw_err *err);
+[[nodiscard]] int ulimit_check(const char *s, struct sw_err *err);
 
 /** pref_parse() - "spread=node.labels.zone" -> {Spread{SpreadDescriptor}}. */
-int pref_parse(const char *s, json_t **out, struct sw_err *err);
-int pref_check(const char *s, struct sw_err *err);
+[[nodiscard]] int pref_parse(const char *s, json_t **out, struct sw_err *err);
+[[nodiscard]] int pref_check(const char *s, struct sw_err *err);
 
 /** generic_parse() - "gpu=2" or "gpu=all" -> {DiscreteResourceSpec{Kind, Value}}. */
-int generic_parse(const char *s, json_t **out, struct sw_err *err);
-int generic_check(const char *s, struct sw_err *err); /* the form alone: "kind=value" */
+[[nodiscard]] int generic_parse(const char *s, json_t **out, struct sw_err *err);
+[[nodiscard]] int generic_check(const char *s,
+                                struct sw_err *err); /* the form alone: "kind=value" */
 
 /** host_parse() - "name:10.0.0.9" -> "10.0.0.9 name". @out: returned. */
-int host_parse(const char *s, char **out, struct sw_err *err);
-int host_check(const char *s, struct sw_err *err);
+[[nodiscard]] int host_parse(const char *s, char **out, struct sw_err *err);
+[[nodiscard]] int host_check(const char *s, struct sw_err *err);
 
-int label_check(const char *s, struct sw_err *err); /* the name must not be empty */
-int env_check(const char *s, struct sw_err *err);
-int words_check(const char *s, struct sw_err *err);
-int ip_check(const char *s, struct sw_err *err);
+[[nodiscard]] int label_check(const char *s, struct sw_err *err); /* the name must not be empty */
+[[nodiscard]] int env_check(const char *s, struct sw_err *err);
+[[nodiscard]] int words_check(const char *s, struct sw_err *err);
+[[nodiscard]] int ip_check(const char *s, struct sw_err *err);
 
 /* What the environment says for a name; NULL when it is not set. */
 typedef const char *(*env_lookup)(void *arg, const char *name);
@@ -67,8 +68,9 @@ struct env_source {
  * not set. Values are literal, including quotes and whitespace. The first value that other dotenv
  * parsers would read differently causes a warning.
  */
-int env_file_parse(struct sw_buf *text, const char *name, const struct env_source *from,
-                   struct strv *out, struct sw_err *err);
+[[nodiscard]] int env_file_parse(struct sw_buf *text, const char *name,
+                                 const struct env_source *from, struct strv *out,
+                                 struct sw_err *err);
 /** env_merge() - @add after @list; a later value of a name replaces the earlier entry. */
 void env_merge(struct strv *list, const char *add);
 

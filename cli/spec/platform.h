@@ -12,7 +12,8 @@
  * @arch: the architecture if @text has only an operating system
  * @out:  returned, release with sw_free()
  * Return: 0; SW_E_INVALID. Source: containerd/platforms, Parse(). */
-int platform_to_json(const char *text, const char *arch, char **out, struct sw_err *err);
+[[nodiscard]] int platform_to_json(const char *text, const char *arch, char **out,
+                                   struct sw_err *err);
 /** platform_of_service() - the entry of Placement.Platforms for an image of that platform. Release with
  * json_decref(). */
 json_t *platform_of_service(const char *os, const char *architecture);

@@ -12,18 +12,19 @@
 
 /** ports_parse() - append the PortConfig objects of @s to the array @out.
  * Return: 0; SW_E_INVALID, @out may then hold a part. */
-int ports_parse(const char *s, json_t *out, struct sw_err *err);
+[[nodiscard]] int ports_parse(const char *s, json_t *out, struct sw_err *err);
 /** ports_parse_short() - the short form alone. */
-int ports_parse_short(const char *s, json_t *out, struct sw_err *err);
-int ports_check(const char *s, struct sw_err *err); /* ports_parse() for its error */
+[[nodiscard]] int ports_parse_short(const char *s, json_t *out, struct sw_err *err);
+[[nodiscard]] int ports_check(const char *s, struct sw_err *err); /* ports_parse() for its error */
 /** ports_range() - "80" or "80-90". Return: 0 or SW_E_INVALID. */
-int ports_range(const char *s, int *from, int *to, struct sw_err *err);
+[[nodiscard]] int ports_range(const char *s, int *from, int *to, struct sw_err *err);
 /** ports_publish() - parse a container's -p: "[[address:]published:]target[/protocol]", with
  * optional ranges, or the long form. Adds to @exposed (ExposedPorts) and @bindings
  * (PortBindings). */
-int ports_publish(const char *s, json_t *exposed, json_t *bindings, struct sw_err *err);
+[[nodiscard]] int ports_publish(const char *s, json_t *exposed, json_t *bindings,
+                                struct sw_err *err);
 /** ports_expose() - parse --expose ("80", "80-90/udp") and add the ports to @exposed. */
-int ports_expose(const char *s, json_t *exposed, struct sw_err *err);
+[[nodiscard]] int ports_expose(const char *s, json_t *exposed, struct sw_err *err);
 json_t *ports_config(const char *protocol, int target, int published, const char *mode);
 /** ports_host_text() - the address of a PortConfig as lists show it: "*", "10.0.0.1" or "[::1]".
  * Return: a new string. */

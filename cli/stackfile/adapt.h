@@ -20,8 +20,8 @@
  *
  * Return: 0; SW_E_INVALID if it has no services, or two with one name.
  */
-int adapt_project(struct compose *c, const char *dir, const struct compose_world *world,
-                  struct sw_err *err);
+[[nodiscard]] int adapt_project(struct compose *c, const char *dir,
+                                const struct compose_world *world, struct sw_err *err);
 
 /** adapt_service_key() - the key that adapt_project() gives the service @key. Release with sw_free(). */
 char *adapt_service_key(const char *stack, const char *key);

@@ -30,6 +30,6 @@ void adapt_networks(const struct adapter *a); /* and ports and DNS names */
 void adapt_mounts(const struct adapter *a);
 /** adapt_names() - name the services and the images that are built. It is the last step, because
  * only depends_on follows a service to its new name. */
-int adapt_names(const struct adapter *a);
+[[nodiscard]] int adapt_names(const struct adapter *a);
 
 #endif

@@ -10,7 +10,7 @@
 #include "cli/stackfile/convert.h"
 
 /** check_services() - names, resources, durations, ports, mounts and enumerated values. */
-int check_services(struct convert *x);
+[[nodiscard]] int check_services(struct convert *x);
 /** check_service_labels() - record the wrong labels of @service and its container. @labels: its
  * deploy.labels, plus the labels that stand for other keys. @spec: the converted service. */
 void check_service_labels(struct convert *x, const struct yn *service, const struct yn *labels,
@@ -18,8 +18,9 @@ void check_service_labels(struct convert *x, const struct yn *service, const str
 /** check_other_labels() - record the wrong labels of networks and volumes. */
 void check_other_labels(struct convert *x);
 /** check_networks() - names, drivers and subnets of the networks that would be created. */
-int check_networks(struct convert *x);
+[[nodiscard]] int check_networks(struct convert *x);
 /** check_data() - name and size of a secret or config. @at: where it is declared. */
-int check_data(struct convert *x, const struct yn *at, bool secret, const char *name, size_t bytes);
+[[nodiscard]] int check_data(struct convert *x, const struct yn *at, bool secret, const char *name,
+                             size_t bytes);
 
 #endif

@@ -30,8 +30,9 @@ struct compose {
 
 /** compose_load() - @sources: borrowed, names must outlive @out. @interpolate: replace variables.
  * Return: 0; SW_E_INVALID, @out is then empty. */
-int compose_load(struct compose *out, const struct compose_source *sources, size_t n,
-                 bool interpolate, const struct compose_world *world, struct sw_err *err);
+[[nodiscard]] int compose_load(struct compose *out, const struct compose_source *sources, size_t n,
+                               bool interpolate, const struct compose_world *world,
+                               struct sw_err *err);
 void compose_fini(struct compose *c);
 
 /** compose_convert() - what a stack of this name consists of.
@@ -43,8 +44,9 @@ void compose_fini(struct compose *c);
  *       "volume_names", if present, maps the key of each declared volume that is mounted to its name.
  *       A project may also have "always_pulled": [service names].
  * Return: 0; SW_E_INVALID. */
-int compose_convert(const struct compose *c, const char *stack, const struct compose_world *world,
-                    json_t **out, struct sw_err *err);
+[[nodiscard]] int compose_convert(const struct compose *c, const char *stack,
+                                  const struct compose_world *world, json_t **out,
+                                  struct sw_err *err);
 
 /** compose_dump() - the merged file as YAML, as "stack config" prints it. */
 void compose_dump(const struct compose *c, struct sw_buf *out);
@@ -52,7 +54,7 @@ void compose_dump(const struct compose *c, struct sw_buf *out);
 /** compose_scope() - "<stack>_<name>". Returned. */
 char *compose_scope(const char *stack, const char *name);
 /** compose_stack_name() - letters, digits, '-' and '_'. Return: 0 or SW_E_INVALID. */
-int compose_stack_name(const char *s, struct sw_err *err);
+[[nodiscard]] int compose_stack_name(const char *s, struct sw_err *err);
 
 /** compose_warn() - pass a text to @world->warn, with control characters escaped. */
 void compose_warn(const struct compose_world *world, const char *fmt, ...)

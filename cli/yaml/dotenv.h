@@ -18,11 +18,11 @@
  * @out: receives "NAME=value" for each line; a later entry overrides an earlier one
  * Return: 0; SW_E_INVALID "<name>:<line>: ..."; SW_E_NOT_FOUND if a required variable is unset;
  * SW_E_EXHAUSTED as for interp_string(). */
-int dotenv_parse(struct sw_buf *text, const char *name, env_lookup lookup, void *arg,
-                 struct strv *out, struct sw_err *err);
+[[nodiscard]] int dotenv_parse(struct sw_buf *text, const char *name, env_lookup lookup, void *arg,
+                               struct strv *out, struct sw_err *err);
 /** dotenv_parse_with() - likewise, with the lookup of @x, whose table gets the unset variables. */
-int dotenv_parse_with(struct sw_buf *text, const char *name, const struct interp *x,
-                      struct strv *out, struct sw_err *err);
+[[nodiscard]] int dotenv_parse_with(struct sw_buf *text, const char *name, const struct interp *x,
+                                    struct strv *out, struct sw_err *err);
 /** dotenv_find_unexpanded() - add to @names each name whose value has an unset variable, which becomes
  * empty, or an unescaped "$(", which is not run. @text is one that dotenv_parse() accepts. */
 void dotenv_find_unexpanded(struct sw_buf *text, env_lookup lookup, void *arg, struct strv *names);

@@ -26,8 +26,9 @@ struct interp {
 /** interp_string() - @out: returned. @changed: whether anything was substituted.
  * Return: 0; SW_E_INVALID: malformed, with the text to quote; SW_E_NOT_FOUND: a required variable
  * is missing; SW_E_EXHAUSTED: more than INTERP_BYTES_MAX. */
-int interp_string(const char *s, struct interp *x, char **out, bool *changed, struct sw_err *err);
+[[nodiscard]] int interp_string(const char *s, struct interp *x, char **out, bool *changed,
+                                struct sw_err *err);
 /** interp_tree() - all string values below @n in place. @path: what messages call @n. */
-int interp_tree(struct yn *n, const char *path, struct interp *x, struct sw_err *err);
+[[nodiscard]] int interp_tree(struct yn *n, const char *path, struct interp *x, struct sw_err *err);
 
 #endif

@@ -107,7 +107,7 @@ char *yn_place(const struct yn *at);
 /** yn_fail() - set @err to "stack.yml:12: services.web.image: <text>". The path is left out if the
  * text already contains it, and the whole prefix if @at is NULL or has no position.
  * Return: SW_E_INVALID. */
-int yn_fail(const struct yn *at, struct sw_err *err, const char *fmt, ...)
+[[nodiscard]] int yn_fail(const struct yn *at, struct sw_err *err, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
 #endif

@@ -13,6 +13,7 @@
  * @out:  returned, release with yn_free(): a list of the documents that are not empty. If all are
  *        empty, it has one YN_NULL.
  * Return: 0; SW_E_INVALID "file:line: ...". */
-int yaml_parse(const char *file, const char *text, size_t n, struct yn **out, struct sw_err *err);
+[[nodiscard]] int yaml_parse(const char *file, const char *text, size_t n, struct yn **out,
+                             struct sw_err *err);
 
 #endif

@@ -37,12 +37,13 @@ struct backup_history { /* all borrowed */
  *
  * Return: the index of the newest backup that has the first volume; SW_E_NOT_FOUND; SW_E_CORRUPT if all are damaged.
  */
-int backup_choose_for_volumes(const struct backup_history *h, const struct sw_strs *references,
-                              struct sw_strs *doubts, struct sw_err *err);
+[[nodiscard]] int backup_choose_for_volumes(const struct backup_history *h,
+                                            const struct sw_strs *references,
+                                            struct sw_strs *doubts, struct sw_err *err);
 /** backup_choose_for_cluster() - the same for restoring a whole cluster.
  * Return: the index of the newest backup that has the cluster state; SW_E_NOT_FOUND. */
-int backup_choose_for_cluster(const struct backup_history *h, struct sw_strs *doubts,
-                              struct sw_err *err);
+[[nodiscard]] int backup_choose_for_cluster(const struct backup_history *h, struct sw_strs *doubts,
+                                            struct sw_err *err);
 
 /** backup_is_own() - rule 1 for the backup at @index. */
 bool backup_is_own(const struct backup_history *h, size_t index);

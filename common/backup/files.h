@@ -14,7 +14,7 @@
 
 /** backup_path_clean() - @path relative to the volume, without empty parts and "."; "" for the volume itself.
  * @out: returned, release with sw_free(). Return: 0; SW_E_INVALID for ".." or a path that is too long. */
-int backup_path_clean(const char *path, char **out, struct sw_err *err);
+[[nodiscard]] int backup_path_clean(const char *path, char **out, struct sw_err *err);
 
 struct backup_file {
     const char *path; /* any bytes */

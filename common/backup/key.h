@@ -38,7 +38,7 @@ enum backup_backend backup_key_backend(const json_t *key);
 bool backup_key_allows(enum backup_backend backend, const char *name);
 /** backup_key_check() - check that @key is complete and has only allowed variables.
  * Return: 0; SW_E_INVALID, with a message that contains no value. */
-int backup_key_check(const json_t *key, struct sw_err *err);
+[[nodiscard]] int backup_key_check(const json_t *key, struct sw_err *err);
 /** backup_key_location() - the repository without credentials. Release with sw_free(). */
 char *backup_key_location(const json_t *key);
 /** backup_key_format() - append a checked key as text that is both a shell script and an env file. */

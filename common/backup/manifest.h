@@ -29,7 +29,8 @@ extern const struct codec manifest_entry_codec; /* reads any entry, and omits it
 
 /** manifest_decode() - decode and validate a stored manifest. @out: returned, release with pb_free().
  * Return: 0; SW_E_CORRUPT; SW_E_UNSUPPORTED for a later version. */
-int manifest_decode(const void *text, size_t len, Swarm__V1__Manifest **out, struct sw_err *err);
+[[nodiscard]] int manifest_decode(const void *text, size_t len, Swarm__V1__Manifest **out,
+                                  struct sw_err *err);
 
 /** manifest_time_ns() - an RFC 3339 time in nanoseconds since 1970; 0 if @text is none. */
 int64_t manifest_time_ns(const char *text);

@@ -23,6 +23,6 @@ size_t sw_base64_scan(const char *s, struct sw_buf *out);
 /** sw_base64_decode() - decode all of @s like sw_base64_scan(); padding is optional. Release @out
  * with sw_free(); it is NULL for empty input.
  * Return: 0; SW_E_INVALID "illegal base64 data at input byte 3"; -ENOMEM. */
-int sw_base64_decode(const char *s, uint8_t **out, size_t *len, struct sw_err *err);
+[[nodiscard]] int sw_base64_decode(const char *s, uint8_t **out, size_t *len, struct sw_err *err);
 
 #endif

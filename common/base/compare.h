@@ -8,7 +8,7 @@
 #include <stdint.h>
 #include <string.h>
 
-static inline int sw_compare_u32(const void *a, const void *b)
+[[nodiscard]] static inline int sw_compare_u32(const void *a, const void *b)
 {
     uint32_t x = *(const uint32_t *)a;
     uint32_t y = *(const uint32_t *)b;
@@ -16,7 +16,7 @@ static inline int sw_compare_u32(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-static inline int sw_compare_u64(const void *a, const void *b)
+[[nodiscard]] static inline int sw_compare_u64(const void *a, const void *b)
 {
     uint64_t x = *(const uint64_t *)a;
     uint64_t y = *(const uint64_t *)b;
@@ -25,7 +25,7 @@ static inline int sw_compare_u64(const void *a, const void *b)
 }
 
 /** sw_compare_strings() - for an array of pointers to strings; bytewise. */
-static inline int sw_compare_strings(const void *a, const void *b)
+[[nodiscard]] static inline int sw_compare_strings(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }

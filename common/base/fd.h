@@ -7,7 +7,7 @@
 
 /** sw_write_all() - write(2) until all of it is written, whatever interrupts it. For descriptors
  * that block. Return: 0 or -errno; part of it may then be written. */
-int sw_write_all(int fd, const void *bytes, size_t n);
+[[nodiscard]] int sw_write_all(int fd, const void *bytes, size_t n);
 
 /** sw_fd_allow() - let this process have @n descriptors, or as many as it may. */
 void sw_fd_allow(unsigned n);
@@ -20,6 +20,6 @@ void sw_fd_allow(unsigned n);
  * Return: the new descriptor (close-on-exec), or @fd as it was when the process may have none
  * there.
  */
-int sw_fd_aside(int fd);
+[[nodiscard]] int sw_fd_aside(int fd);
 
 #endif

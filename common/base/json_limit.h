@@ -20,6 +20,7 @@
  * The syntax is not checked. The memory is not reserved, so decode the text at once.
  * Return: 0; SW_E_INVALID for more than SW_JSON_VALUES_MAX values; -ENOMEM.
  */
-int sw_json_check_size(const char *text, size_t len, const char *what, struct sw_err *err);
+[[nodiscard]] int sw_json_check_size(const char *text, size_t len, const char *what,
+                                     struct sw_err *err);
 
 #endif

@@ -36,13 +36,13 @@ void sw_map_init(struct sw_map *m);
 void sw_map_fini(struct sw_map *m);
 void *sw_map_get(const struct sw_map *m, uint64_t key); /* NULL when absent */
 /** sw_map_put() - insert or replace. Return: 0 or -ENOMEM, the map is then unchanged. */
-int sw_map_put(struct sw_map *m, uint64_t key, void *value);
+[[nodiscard]] int sw_map_put(struct sw_map *m, uint64_t key, void *value);
 void *sw_map_del(struct sw_map *m, uint64_t key); /* returns the old value or NULL */
 
 /** sw_strmap_get(), _put(), _del() - the same with strings for keys. @key of put is borrowed until
  * the entry is gone. */
 void *sw_strmap_get(const struct sw_map *m, const char *key);
-int sw_strmap_put(struct sw_map *m, const char *key, void *value);
+[[nodiscard]] int sw_strmap_put(struct sw_map *m, const char *key, void *value);
 void *sw_strmap_del(struct sw_map *m, const char *key);
 
 /** sw_map_set(), sw_strmap_set() - like sw_map_put() and sw_strmap_put(), but a failed allocation

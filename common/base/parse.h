@@ -12,14 +12,14 @@
 
 /** sw_int_parse(), sw_uint_parse() - convert all of @s, a decimal integer.
  * Return: 0; -EINVAL if it is not one; -ERANGE if it is below @min or above @max. */
-int sw_int_parse(const char *s, int64_t min, int64_t max, int64_t *out);
-int sw_uint_parse(const char *s, uint64_t max, uint64_t *out);
+[[nodiscard]] int sw_int_parse(const char *s, int64_t min, int64_t max, int64_t *out);
+[[nodiscard]] int sw_uint_parse(const char *s, uint64_t max, uint64_t *out);
 
 /** sw_int_scan(), sw_uint_scan() - convert the integer at *@at and advance *@at past it. @base is 2
  * to 36, or 0 for the prefixes of C.
  * Return: 0; -EINVAL if there are no digits; -ERANGE if the value does not fit. */
-int sw_int_scan(const char **at, int base, int64_t *out);
-int sw_uint_scan(const char **at, int base, uint64_t *out);
+[[nodiscard]] int sw_int_scan(const char **at, int base, int64_t *out);
+[[nodiscard]] int sw_uint_scan(const char **at, int base, uint64_t *out);
 
 /** sw_int_or(), sw_uint_or() - the decimal integer at the start of @s, or @fallback if there is none
  * that fits. For text that was validated, or that the kernel or one of our programs wrote. */
@@ -34,7 +34,7 @@ enum sw_bool_syntax {
 };
 
 /** sw_bool_parse() - convert all of @s. Return: 0; -EINVAL. */
-int sw_bool_parse(const char *s, enum sw_bool_syntax syntax, bool *out);
+[[nodiscard]] int sw_bool_parse(const char *s, enum sw_bool_syntax syntax, bool *out);
 /** sw_bool_or() - the value of @s, or @fallback if it is not a boolean. */
 bool sw_bool_or(const char *s, enum sw_bool_syntax syntax, bool fallback);
 

@@ -22,9 +22,9 @@
  * Return: 0; SW_E_INVALID for a NUL byte, as in UTF-16 (the message starts with "line 3: " and does
  * not name the file); -ENOMEM.
  */
-int sw_text_clean(struct sw_buf *text, struct sw_err *err);
+[[nodiscard]] int sw_text_clean(struct sw_buf *text, struct sw_err *err);
 /** sw_text_clean_strict() - the same, but also refuse an invisible space outside comment lines. */
-int sw_text_clean_strict(struct sw_buf *text, struct sw_err *err);
+[[nodiscard]] int sw_text_clean_strict(struct sw_buf *text, struct sw_err *err);
 
 /** sw_text_char_len() - length in bytes of the UTF-8 character at the start of the string @s, or 0 if
  * it is invalid. */
@@ -58,7 +58,7 @@ bool sw_text_is_padded(const char *s);
 /** sw_text_trim_stored() - sw_text_trim() that also strips invisible spaces. */
 char *sw_text_trim_stored(char *s);
 /** sw_text_clean_stored() - sw_text_clean() that also reads ASCII which Windows saved as UTF-16. */
-int sw_text_clean_stored(struct sw_buf *text, struct sw_err *err);
+[[nodiscard]] int sw_text_clean_stored(struct sw_buf *text, struct sw_err *err);
 
 #define SW_TEXT_NOT_UTF8  "not UTF-8 (an older code page?): save the file as UTF-8"
 #define SW_TEXT_ZERO_BYTE "unexpected zero byte (UTF-16?): save the file as UTF-8"

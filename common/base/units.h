@@ -16,6 +16,6 @@
  * Return: 0; -EINVAL if @s is not a size; -ERANGE if it is negative or too large, in which case
  * @bytes is set to 0 or INT64_MAX for callers that clamp.
  */
-int sw_size_parse(const char *s, int64_t *bytes);
+[[nodiscard]] int sw_size_parse(const char *s, int64_t *bytes);
 
 #endif

@@ -42,6 +42,6 @@ enum sw_user_ns_op {
 const char *sw_user_ns_hint(enum sw_user_ns_op op, int errnum);
 
 /** sw_user_ns_explain() - append that hint to @err, whose code is -errno. Return: the code. */
-int sw_user_ns_explain(enum sw_user_ns_op op, struct sw_err *err);
+[[nodiscard]] int sw_user_ns_explain(enum sw_user_ns_op op, struct sw_err *err);
 
 #endif

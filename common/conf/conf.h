@@ -100,8 +100,8 @@ struct sw_conf_sources {
  * Return: 0; SW_CONF_HELP and the like; SW_E_INVALID with a message that names the option, and the
  * line or the variable: "/etc/swarm/swarmd.conf:3: port: 70000 is not between 1 and 65535".
  */
-int sw_conf_load(const struct sw_conf *conf, const struct sw_conf_sources *from, int argc,
-                 char **argv, void *out, int *rest, struct sw_err *err);
+[[nodiscard]] int sw_conf_load(const struct sw_conf *conf, const struct sw_conf_sources *from,
+                               int argc, char **argv, void *out, int *rest, struct sw_err *err);
 /** sw_conf_find() - the row of option @name, NULL when there is none; belongs to the table. */
 const struct sw_opt *sw_conf_find(const struct sw_conf *conf, const char *name);
 /**
@@ -111,8 +111,8 @@ const struct sw_opt *sw_conf_find(const struct sw_conf *conf, const char *name);
  *
  * Return: 0; SW_E_INVALID.
  */
-int sw_conf_set(const struct sw_opt *row, const char *value, const char *from, void *out,
-                struct sw_err *err);
+[[nodiscard]] int sw_conf_set(const struct sw_opt *row, const char *value, const char *from,
+                              void *out, struct sw_err *err);
 /** sw_conf_said() - true if a source set @row explicitly when @out was filled, even if it gave the
  * default value. */
 bool sw_conf_said(const struct sw_conf *conf, const struct sw_opt *row, const void *out);

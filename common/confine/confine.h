@@ -31,7 +31,7 @@ struct sw_privileges {
  * Return: 0; -ESRCH: @p->parent has exited already; -errno. After a failure the process must exit.
  * syscalls: prctl, setrlimit, setgroups, setresgid, setresuid, capset
  */
-int sw_confine_privileges(const struct sw_privileges *p, struct sw_err *err);
+[[nodiscard]] int sw_confine_privileges(const struct sw_privileges *p, struct sw_err *err);
 
 /* A condition on a system call: (argument @index & @mask) == @value. A @mask of 0: no condition. */
 struct sw_call_arg {
@@ -66,7 +66,8 @@ extern const struct sw_calls sw_calls_network_client[];
  * Return: 0; -EINVAL: a name is unknown; -errno.
  * syscalls: prctl, seccomp
  */
-int sw_confine_calls(const struct sw_calls *const *tables, int otherwise, struct sw_err *err);
+[[nodiscard]] int sw_confine_calls(const struct sw_calls *const *tables, int otherwise,
+                                   struct sw_err *err);
 
 /**
  * sw_confine_no_io_uring() - make the io_uring system calls fail with ENOSYS, in all threads
@@ -78,6 +79,6 @@ int sw_confine_calls(const struct sw_calls *const *tables, int otherwise, struct
  * Return: 0; -errno.
  * syscalls: prctl, seccomp
  */
-int sw_confine_no_io_uring(struct sw_err *err);
+[[nodiscard]] int sw_confine_no_io_uring(struct sw_err *err);
 
 #endif

@@ -56,7 +56,7 @@ struct sw_aead {
  *
  * Return: 0, also when called again; SW_E_CRYPTO when no suite passes its test.
  */
-int sw_aead_init(struct sw_err *err);
+[[nodiscard]] int sw_aead_init(struct sw_err *err);
 /** sw_aead_suites() - the suites this machine can do, as bits. */
 uint32_t sw_aead_suites(void);
 /** sw_aead_best() - of the suites both ends can do. Return: NULL when there is none. */

@@ -27,14 +27,15 @@ void sw_backup_fini(struct sw_backup *b); /* also wipes the contents */
 
 /** sw_backup_seal() - encrypt @b into @file, which must be empty.
  * Return: 0; -EFBIG if the file would exceed SW_BACKUP_MAX_BYTES; -ENOMEM. */
-int sw_backup_seal(const struct sw_backup *b, const uint8_t key[SW_UNLOCK_KEY_BYTES],
-                   struct sw_buf *file, struct sw_err *err);
+[[nodiscard]] int sw_backup_seal(const struct sw_backup *b, const uint8_t key[SW_UNLOCK_KEY_BYTES],
+                                 struct sw_buf *file, struct sw_err *err);
 /** sw_backup_check() - check the magic line and the digest, which needs no key.
  * Return: 0; SW_E_INVALID if the file is not a backup, has a later format or is damaged. */
-int sw_backup_check(const void *file, size_t len, struct sw_err *err);
+[[nodiscard]] int sw_backup_check(const void *file, size_t len, struct sw_err *err);
 /** sw_backup_open() - decrypt @file into @out, which must be empty.
  * Return: 0; the errors of sw_backup_check(); SW_E_UNAUTHORIZED for a wrong key; -ENOMEM. */
-int sw_backup_open(const void *file, size_t len, const uint8_t key[SW_UNLOCK_KEY_BYTES],
-                   struct sw_backup *out, struct sw_err *err);
+[[nodiscard]] int sw_backup_open(const void *file, size_t len,
+                                 const uint8_t key[SW_UNLOCK_KEY_BYTES], struct sw_backup *out,
+                                 struct sw_err *err);
 
 #endif

@@ -59,17 +59,19 @@ struct sw_cert {
 };
 
 /** sw_root_key_make() - a new root for @cluster_id. Return: 0, -ENOMEM. */
-int sw_root_key_make(struct sw_root_key *out, const struct sw_id *cluster_id, int64_t now_ns,
-                     struct sw_err *err);
+[[nodiscard]] int sw_root_key_make(struct sw_root_key *out, const struct sw_id *cluster_id,
+                                   int64_t now_ns, struct sw_err *err);
 /** sw_root_key_from_seed() - like sw_root_key_make(), with a random seed from the caller. */
-int sw_root_key_from_seed(struct sw_root_key *out, const uint8_t seed[SW_KEY_BYTES],
-                          const struct sw_id *cluster_id, int64_t now_ns, struct sw_err *err);
+[[nodiscard]] int sw_root_key_from_seed(struct sw_root_key *out, const uint8_t seed[SW_KEY_BYTES],
+                                        const struct sw_id *cluster_id, int64_t now_ns,
+                                        struct sw_err *err);
 /** sw_root_key_load() - from what the store keeps: record and the 64-byte secret.
  * Return: 0; SW_E_CORRUPT when they do not belong together; -ENOMEM. */
-int sw_root_key_load(struct sw_root_key *out, const void *record, size_t record_len,
-                     const void *secret, size_t secret_len, struct sw_err *err);
+[[nodiscard]] int sw_root_key_load(struct sw_root_key *out, const void *record, size_t record_len,
+                                   const void *secret, size_t secret_len, struct sw_err *err);
 /** sw_root_decode() - Return: 0; SW_E_CRYPTO when @bytes are no root record; -ENOMEM. */
-int sw_root_decode(struct sw_root *out, const void *bytes, size_t len, struct sw_err *err);
+[[nodiscard]] int sw_root_decode(struct sw_root *out, const void *bytes, size_t len,
+                                 struct sw_err *err);
 
 /* What the CA decides about a new certificate. */
 struct sw_cert_grant {
@@ -88,21 +90,22 @@ struct sw_cert_request {
 
 /** sw_cert_request_make() - the node's wish, signed by its own key.
  * @out: at least SW_CERT_REQUEST_MAX bytes; @len: returned. Return: 0, -ENOMEM. */
-int sw_cert_request_make(const struct sw_sign_key *sign, const struct sw_dh_key *dh, uint8_t *out,
-                         size_t *len, struct sw_err *err);
+[[nodiscard]] int sw_cert_request_make(const struct sw_sign_key *sign, const struct sw_dh_key *dh,
+                                       uint8_t *out, size_t *len, struct sw_err *err);
 /** sw_cert_request_decode() - Return: 0; SW_E_INVALID when malformed or not signed by the key it
  * asks a certificate for; -ENOMEM. */
-int sw_cert_request_decode(struct sw_cert_request *out, const void *bytes, size_t len,
-                           struct sw_err *err);
+[[nodiscard]] int sw_cert_request_decode(struct sw_cert_request *out, const void *bytes, size_t len,
+                                         struct sw_err *err);
 
 /** sw_cert_issue() - sign @req as @grant says; valid from one hour before now.
  * Return: 0; SW_E_INVALID for a grant that makes no sense; -ENOMEM. */
-int sw_cert_issue(struct sw_cert *out, const struct sw_root_key *root,
-                  const struct sw_cert_request *req, const struct sw_cert_grant *grant,
-                  struct sw_err *err);
+[[nodiscard]] int sw_cert_issue(struct sw_cert *out, const struct sw_root_key *root,
+                                const struct sw_cert_request *req,
+                                const struct sw_cert_grant *grant, struct sw_err *err);
 /** sw_cert_decode() - parse; says nothing about validity.
  * Return: 0; SW_E_CRYPTO when malformed; -ENOMEM. */
-int sw_cert_decode(struct sw_cert *out, const void *bytes, size_t len, struct sw_err *err);
+[[nodiscard]] int sw_cert_decode(struct sw_cert *out, const void *bytes, size_t len,
+                                 struct sw_err *err);
 
 /**
  * sw_cert_verify_issuer() - check that one of @roots issued @cert for this cluster. The validity
@@ -115,12 +118,13 @@ int sw_cert_decode(struct sw_cert *out, const void *bytes, size_t len, struct sw
  *   "bad signature"                           SW_E_CRYPTO
  * each preceded by "certificate of node <id>".
  */
-int sw_cert_verify_issuer(const struct sw_cert *cert, const struct sw_root *roots, size_t n,
-                          struct sw_err *err);
+[[nodiscard]] int sw_cert_verify_issuer(const struct sw_cert *cert, const struct sw_root *roots,
+                                        size_t n, struct sw_err *err);
 /** sw_cert_check_time() - check the validity period.
  * Return: 0; SW_E_PERMISSION "certificate of node <id> is not yet valid: ..." or "... has
  * expired: ...", with the period and the current time. */
-int sw_cert_check_time(const struct sw_cert *cert, int64_t now_ns, struct sw_err *err);
+[[nodiscard]] int sw_cert_check_time(const struct sw_cert *cert, int64_t now_ns,
+                                     struct sw_err *err);
 /** sw_cert_is_current() - true if @now_ns is within the validity period. */
 bool sw_cert_is_current(const struct sw_cert *cert, int64_t now_ns);
 

@@ -33,7 +33,7 @@ struct sw_identity {
 
 /** sw_identity_new() - fresh keys, no certificate. @out: returned with one reference.
  * Return: 0, -ENOMEM. */
-int sw_identity_new(struct sw_identity **out, struct sw_err *err);
+[[nodiscard]] int sw_identity_new(struct sw_identity **out, struct sw_err *err);
 /** sw_identity_ref() - Return: @id, with one more reference. */
 struct sw_identity *sw_identity_ref(struct sw_identity *id);
 /** sw_identity_unref() - the last one wipes and frees; NULL is legal. */
@@ -48,16 +48,16 @@ SW_DEFINE_CLEANUP(sw_identity_unref, struct sw_identity *);
  *
  * Return: 0; SW_E_INVALID when the certificate is for other keys or too many roots; -ENOMEM.
  */
-int sw_identity_renew(struct sw_identity **out, const struct sw_identity *old,
-                      const struct sw_cert *cert, const struct sw_root *roots, size_t n,
-                      struct sw_err *err);
+[[nodiscard]] int sw_identity_renew(struct sw_identity **out, const struct sw_identity *old,
+                                    const struct sw_cert *cert, const struct sw_root *roots,
+                                    size_t n, struct sw_err *err);
 
 /** sw_identity_certify() - like sw_identity_renew(), with the roots and the succession chain of
  * @trust. One of those roots must have issued @cert.
  * Return: 0; the errors of sw_identity_renew() and sw_cert_verify_issuer(). */
-int sw_identity_certify(struct sw_identity **out, const struct sw_identity *keys,
-                        const struct sw_cert *cert, const struct sw_trust *trust,
-                        struct sw_err *err);
+[[nodiscard]] int sw_identity_certify(struct sw_identity **out, const struct sw_identity *keys,
+                                      const struct sw_cert *cert, const struct sw_trust *trust,
+                                      struct sw_err *err);
 
 /**
  * sw_identity_save() - write the file (mode 0600) so that a crash leaves the old or the new one
@@ -66,7 +66,8 @@ int sw_identity_certify(struct sw_identity **out, const struct sw_identity *keys
  * syscalls: open, write, fsync, rename. Blocks for the length of two fsyncs.
  * Return: 0 or the failing call's -errno; the old file is then intact.
  */
-int sw_identity_save(const struct sw_identity *id, const char *path, struct sw_err *err);
+[[nodiscard]] int sw_identity_save(const struct sw_identity *id, const char *path,
+                                   struct sw_err *err);
 /**
  * sw_identity_load() - read and check the file
  *
@@ -74,12 +75,14 @@ int sw_identity_save(const struct sw_identity *id, const char *path, struct sw_e
  * Return: 0; SW_IDENTITY_ABSENT; SW_E_CORRUPT when the file does not check out; SW_E_PERMISSION
  * when others may read it; -errno.
  */
-int sw_identity_load(struct sw_identity **out, const char *path, struct sw_err *err);
+[[nodiscard]] int sw_identity_load(struct sw_identity **out, const char *path, struct sw_err *err);
 
 /** sw_identity_encode() - the file's bytes (secret!) appended to @out, to hand an identity to
  * another process; wipe the buffer afterwards. Return: 0, -ENOMEM. */
-int sw_identity_encode(const struct sw_identity *id, struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int sw_identity_encode(const struct sw_identity *id, struct sw_buf *out,
+                                     struct sw_err *err);
 /** sw_identity_decode() - Return: 0; SW_E_CORRUPT; -ENOMEM. */
-int sw_identity_decode(struct sw_identity **out, const void *bytes, size_t len, struct sw_err *err);
+[[nodiscard]] int sw_identity_decode(struct sw_identity **out, const void *bytes, size_t len,
+                                     struct sw_err *err);
 
 #endif

@@ -34,19 +34,19 @@ void sw_sign_key_seed(const struct sw_sign_key *k, uint8_t seed[SW_KEY_BYTES]);
 /** sw_sign() - signature over @domain, its zero byte, and @n bytes of @msg.
  * @domain: names what is signed, so that no signature can be taken for one of another kind
  * Return: 0, -ENOMEM. */
-int sw_sign(const struct sw_sign_key *k, const char *domain, const void *msg, size_t n,
-            uint8_t out[SW_SIGNATURE_BYTES]);
+[[nodiscard]] int sw_sign(const struct sw_sign_key *k, const char *domain, const void *msg,
+                          size_t n, uint8_t out[SW_SIGNATURE_BYTES]);
 /** sw_sign_verify() - is @sig that of @public_key over the same @domain and bytes?
  * Return: 0; SW_E_CRYPTO when it is not; -ENOMEM. */
-int sw_sign_verify(const uint8_t public_key[SW_KEY_BYTES], const char *domain, const void *msg,
-                   size_t n, const uint8_t sig[SW_SIGNATURE_BYTES]);
+[[nodiscard]] int sw_sign_verify(const uint8_t public_key[SW_KEY_BYTES], const char *domain,
+                                 const void *msg, size_t n, const uint8_t sig[SW_SIGNATURE_BYTES]);
 
 /** sw_dh_key_make(), sw_dh_key_from_secret() - X25519 (RFC 7748), random or from the secret half,
  * which is copied. */
 void sw_dh_key_make(struct sw_dh_key *out);
 void sw_dh_key_from_secret(struct sw_dh_key *out, const uint8_t secret[SW_KEY_BYTES]);
 /** sw_dh() - shared secret. Return: 0; SW_E_CRYPTO for a public key of small order. */
-int sw_dh(const struct sw_dh_key *k, const uint8_t public_key[SW_KEY_BYTES],
-          uint8_t out[SW_KEY_BYTES]);
+[[nodiscard]] int sw_dh(const struct sw_dh_key *k, const uint8_t public_key[SW_KEY_BYTES],
+                        uint8_t out[SW_KEY_BYTES]);
 
 #endif

@@ -34,10 +34,12 @@ struct sw_noise_cipher {       /* secret */
 
 /** sw_noise_seal() - @out: @n + SW_NOISE_TAG bytes, may be @plain itself.
  * Return: 0; SW_E_CRYPTO when the counter is used up (2^64 - 1). */
-int sw_noise_seal(struct sw_noise_cipher *c, const void *plain, size_t n, uint8_t *out);
+[[nodiscard]] int sw_noise_seal(struct sw_noise_cipher *c, const void *plain, size_t n,
+                                uint8_t *out);
 /** sw_noise_open() - @out: @n - SW_NOISE_TAG bytes, may be @sealed itself.
  * Return: 0; SW_E_CRYPTO when shorter than a tag, altered, or out of order. */
-int sw_noise_open(struct sw_noise_cipher *c, const void *sealed, size_t n, uint8_t *out);
+[[nodiscard]] int sw_noise_open(struct sw_noise_cipher *c, const void *sealed, size_t n,
+                                uint8_t *out);
 /** sw_noise_rekey() - the next key, by a one-way function of this one; the counter goes on. */
 void sw_noise_rekey(struct sw_noise_cipher *c);
 /** sw_noise_use_gcm() - continue with AESGCM (section 12.4) from the provider @gcm. It begins with the next key, so no
@@ -69,7 +71,8 @@ struct sw_noise { /* secret, private; embed it in memory that is wiped */
 };
 
 /** sw_noise_init() - Return: 0; SW_E_INVALID for an unknown protocol or a missing key. */
-int sw_noise_init(struct sw_noise *n, const struct sw_noise_options *opt, struct sw_err *err);
+[[nodiscard]] int sw_noise_init(struct sw_noise *n, const struct sw_noise_options *opt,
+                                struct sw_err *err);
 /** sw_noise_is_our_turn() - must we write the next message? */
 bool sw_noise_is_our_turn(const struct sw_noise *n);
 bool sw_noise_is_done(const struct sw_noise *n);
@@ -80,8 +83,8 @@ bool sw_noise_is_done(const struct sw_noise *n);
  *
  * Return: 0; SW_E_INVALID when longer than SW_NOISE_MAX; SW_E_CRYPTO for a bad key of the peer.
  */
-int sw_noise_write(struct sw_noise *n, const void *payload, size_t len, uint8_t *out,
-                   size_t *out_len, struct sw_err *err);
+[[nodiscard]] int sw_noise_write(struct sw_noise *n, const void *payload, size_t len, uint8_t *out,
+                                 size_t *out_len, struct sw_err *err);
 /**
  * sw_noise_read() - take the peer's next message
  * @out:     its payload; room for @len bytes
@@ -89,8 +92,8 @@ int sw_noise_write(struct sw_noise *n, const void *payload, size_t len, uint8_t 
  *
  * Return: 0; SW_E_CRYPTO when cut or altered.
  */
-int sw_noise_read(struct sw_noise *n, const void *msg, size_t len, uint8_t *out, size_t *out_len,
-                  struct sw_err *err);
+[[nodiscard]] int sw_noise_read(struct sw_noise *n, const void *msg, size_t len, uint8_t *out,
+                                size_t *out_len, struct sw_err *err);
 /** sw_noise_peer() - the peer's static public key, NULL while unknown. */
 const uint8_t *sw_noise_peer(const struct sw_noise *n);
 /** sw_noise_split() - once done: the ciphers of both directions. */

@@ -51,33 +51,33 @@ void sw_seal(const struct sw_seal_ring *ring, const void *plain, size_t n, uint8
  * Return: 0; SW_E_CORRUPT when cut, altered or of another cluster; SW_E_NOT_FOUND when the key it
  * names is not in the ring.
  */
-int sw_unseal(const struct sw_seal_ring *ring, const void *sealed, size_t len, uint8_t *out,
-              size_t *out_len, struct sw_err *err);
+[[nodiscard]] int sw_unseal(const struct sw_seal_ring *ring, const void *sealed, size_t len,
+                            uint8_t *out, size_t *out_len, struct sw_err *err);
 
 struct sw_seal_writer; /* opaque, secret */
 
 /** sw_seal_writer_new() - start a snapshot; its header is appended to @out. Return: 0, -ENOMEM. */
-int sw_seal_writer_new(struct sw_seal_writer **w, const struct sw_seal_ring *ring,
-                       struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int sw_seal_writer_new(struct sw_seal_writer **w, const struct sw_seal_ring *ring,
+                                     struct sw_buf *out, struct sw_err *err);
 /** sw_seal_writer_push() - append the sealed form of @n more bytes to @out.
  * @last: this is the end, also with @n == 0. Return: 0, -ENOMEM. */
-int sw_seal_writer_push(struct sw_seal_writer *w, const void *plain, size_t n, bool last,
-                        struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int sw_seal_writer_push(struct sw_seal_writer *w, const void *plain, size_t n,
+                                      bool last, struct sw_buf *out, struct sw_err *err);
 void sw_seal_writer_free(struct sw_seal_writer *w);
 SW_DEFINE_CLEANUP(sw_seal_writer_free, struct sw_seal_writer *);
 
 struct sw_seal_reader; /* opaque, secret */
 
 /** sw_seal_reader_new() - @ring: borrowed until the header has been read. Return: 0, -ENOMEM. */
-int sw_seal_reader_new(struct sw_seal_reader **r, const struct sw_seal_ring *ring,
-                       struct sw_err *err);
+[[nodiscard]] int sw_seal_reader_new(struct sw_seal_reader **r, const struct sw_seal_ring *ring,
+                                     struct sw_err *err);
 /** sw_seal_reader_push() - any piece of the sealed bytes, in order; what it opens is appended to
  * @out. Return: 0; SW_E_CORRUPT; SW_E_NOT_FOUND (key); -ENOMEM. */
-int sw_seal_reader_push(struct sw_seal_reader *r, const void *sealed, size_t n, struct sw_buf *out,
-                        struct sw_err *err);
+[[nodiscard]] int sw_seal_reader_push(struct sw_seal_reader *r, const void *sealed, size_t n,
+                                      struct sw_buf *out, struct sw_err *err);
 /** sw_seal_reader_finish() - nothing more comes. Return: 0; SW_E_CORRUPT when the end is missing.
  */
-int sw_seal_reader_finish(struct sw_seal_reader *r, struct sw_err *err);
+[[nodiscard]] int sw_seal_reader_finish(struct sw_seal_reader *r, struct sw_err *err);
 void sw_seal_reader_free(struct sw_seal_reader *r);
 SW_DEFINE_CLEANUP(sw_seal_reader_free, struct sw_seal_reader *);
 
@@ -87,11 +87,12 @@ SW_DEFINE_CLEANUP(sw_seal_reader_free, struct sw_seal_reader *);
  *
  * Return: 0 (appended to @out), -ENOMEM.
  */
-int sw_key_wrap(const uint8_t kek[SW_KEY_BYTES], const char *purpose, const void *plain, size_t n,
-                struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int sw_key_wrap(const uint8_t kek[SW_KEY_BYTES], const char *purpose,
+                              const void *plain, size_t n, struct sw_buf *out, struct sw_err *err);
 /** sw_key_unwrap() - appended to @out (secret: wipe). Return: 0; SW_E_PERMISSION "invalid key"
  * when @kek is not the one; SW_E_CORRUPT when malformed; -ENOMEM. */
-int sw_key_unwrap(const uint8_t kek[SW_KEY_BYTES], const char *purpose, const void *wrapped,
-                  size_t n, struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int sw_key_unwrap(const uint8_t kek[SW_KEY_BYTES], const char *purpose,
+                                const void *wrapped, size_t n, struct sw_buf *out,
+                                struct sw_err *err);
 
 #endif

@@ -17,7 +17,7 @@
  *
  * Return: 0, also when called again; SW_E_INTERNAL when the machine has no random numbers.
  */
-int sw_crypto_init(struct sw_err *err);
+[[nodiscard]] int sw_crypto_init(struct sw_err *err);
 
 /** sw_secret_alloc() - @n zeroed bytes. Return: memory for sw_secret_free(), or NULL. */
 void *sw_secret_alloc(size_t n);

@@ -23,14 +23,15 @@ struct sw_succession {
 };
 
 /** sw_succession_set() - keep a copy of @chain. Return: 0; SW_E_CRYPTO when it is malformed. */
-int sw_succession_set(struct sw_succession *out, ProtobufCBinaryData chain, struct sw_err *err);
+[[nodiscard]] int sw_succession_set(struct sw_succession *out, ProtobufCBinaryData chain,
+                                    struct sw_err *err);
 /** sw_succession_chain() - Return: the encoded chain, borrowed from @s. */
 ProtobufCBinaryData sw_succession_chain(const struct sw_succession *s);
 /** sw_succession_extend() - append @next, signed by @last. Unless @s is empty, it must end with
  * @last. If the chain is full, the oldest root is dropped.
  * Return: 0; SW_E_CRYPTO; -ENOMEM. */
-int sw_succession_extend(struct sw_succession *s, const struct sw_root_key *last,
-                         const struct sw_root *next, struct sw_err *err);
+[[nodiscard]] int sw_succession_extend(struct sw_succession *s, const struct sw_root_key *last,
+                                       const struct sw_root *next, struct sw_err *err);
 
 /** sw_succession_reach() - check whether the root with @digest is one of the @n @trusted roots, or
  * follows from one by valid signatures. @chain may come from an untrusted peer. @out is set to
@@ -58,7 +59,7 @@ struct sw_trust {
 
 /** sw_trust_follow() - accept those roots of @offer that can be reached from the @n @trusted roots.
  * Return: 0; SW_E_CRYPTO if there is none or the chain is malformed. */
-int sw_trust_follow(struct sw_trust *out, const struct sw_root *trusted, size_t n,
-                    const struct sw_trust_offer *offer, struct sw_err *err);
+[[nodiscard]] int sw_trust_follow(struct sw_trust *out, const struct sw_root *trusted, size_t n,
+                                  const struct sw_trust_offer *offer, struct sw_err *err);
 
 #endif

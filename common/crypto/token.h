@@ -37,7 +37,7 @@ void sw_token_format(const struct sw_token *token, char out[SW_TOKEN_CHARS + 1])
  * Return: 0; SW_E_INVALID with a text that says what is wrong (prefix, version, number of parts,
  * length, a character that does not belong) and never repeats the token itself.
  */
-int sw_token_parse(const char *text, struct sw_token *out, struct sw_err *err);
+[[nodiscard]] int sw_token_parse(const char *text, struct sw_token *out, struct sw_err *err);
 /**
  * sw_token_find() - find the single join token in a file
  * @text: the file as read; modified in place
@@ -48,7 +48,7 @@ int sw_token_parse(const char *text, struct sw_token *out, struct sw_err *err);
  *
  * Return: 0; SW_E_INVALID, with the line number where there is one; -ENOMEM.
  */
-int sw_token_find(struct sw_buf *text, const char **out, struct sw_err *err);
+[[nodiscard]] int sw_token_find(struct sw_buf *text, const char **out, struct sw_err *err);
 /** sw_token_is_for() - does the token name this root? */
 bool sw_token_is_for(const struct sw_token *token, const struct sw_root *root);
 /** sw_token_secret_equal() - in constant time. */
@@ -60,6 +60,7 @@ void sw_unlock_key_make(uint8_t out[SW_UNLOCK_KEY_BYTES]);
 void sw_unlock_key_format(const uint8_t key[SW_UNLOCK_KEY_BYTES],
                           char out[SW_UNLOCK_KEY_CHARS + 1]);
 /** sw_unlock_key_parse() - Return: 0; SW_E_INVALID "invalid unlock key: ...". */
-int sw_unlock_key_parse(const char *text, uint8_t out[SW_UNLOCK_KEY_BYTES], struct sw_err *err);
+[[nodiscard]] int sw_unlock_key_parse(const char *text, uint8_t out[SW_UNLOCK_KEY_BYTES],
+                                      struct sw_err *err);
 
 #endif

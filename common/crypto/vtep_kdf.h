@@ -36,9 +36,9 @@ struct sw_vtep_secret { /* secret: wipe it */
 
 /** sw_vtep_root() - what both directions of a pair share in one epoch.
  * @root: returned, secret. Return: 0; SW_E_CRYPTO when @peer_key is of small order. */
-int sw_vtep_root(const struct sw_dh_key *own, const uint8_t peer_key[SW_KEY_BYTES],
-                 const uint8_t epoch_secret[SW_KEY_BYTES], uint8_t root[SW_KEY_BYTES],
-                 struct sw_err *err);
+[[nodiscard]] int sw_vtep_root(const struct sw_dh_key *own, const uint8_t peer_key[SW_KEY_BYTES],
+                               const uint8_t epoch_secret[SW_KEY_BYTES], uint8_t root[SW_KEY_BYTES],
+                               struct sw_err *err);
 void sw_vtep_derive(const uint8_t root[SW_KEY_BYTES], const struct sw_vtep_path *path,
                     struct sw_vtep_secret *out);
 void sw_vtep_subkey(const uint8_t key[SW_KEY_BYTES], uint64_t period, uint8_t out[SW_KEY_BYTES]);

@@ -19,11 +19,12 @@
  *
  * Return: 0; SW_E_INVALID with Docker's message; SW_E_UNSUPPORTED for ADD, COPY, FROM and RUN.
  */
-int config_change(json_t *image, const struct instruction *in, bool *cmd_set, struct sw_err *err);
+[[nodiscard]] int config_change(json_t *image, const struct instruction *in, bool *cmd_set,
+                                struct sw_err *err);
 
 /** config_invalid() - report that jansson has refused a change to an image's configuration, because
  * a member has the wrong type or a string is not UTF-8. Return: SW_E_INVALID. */
-int config_invalid(struct sw_err *err);
+[[nodiscard]] int config_invalid(struct sw_err *err);
 
 /** config_command() - the argument vector of a CMD, ENTRYPOINT or RUN. The shell form is prefixed
  * with the image's shell.

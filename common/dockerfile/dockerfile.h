@@ -85,13 +85,14 @@ struct dockerfile {
  *
  * Return: 0; SW_E_INVALID with Docker's message; SW_E_UNSUPPORTED for another frontend; -ENOMEM.
  */
-int dockerfile_read(struct sw_buf *text, struct dockerfile *out, unsigned *line,
-                    struct sw_err *err);
+[[nodiscard]] int dockerfile_read(struct sw_buf *text, struct dockerfile *out, unsigned *line,
+                                  struct sw_err *err);
 /** dockerfile_check() - validate every instruction. @line and errors as for dockerfile_read(). */
-int dockerfile_check(const struct dockerfile *file, unsigned *line, struct sw_err *err);
+[[nodiscard]] int dockerfile_check(const struct dockerfile *file, unsigned *line,
+                                   struct sw_err *err);
 /** dockerfile_check_syntax() - check that the frontend image @value is the built-in one.
  * Return: 0; SW_E_UNSUPPORTED. */
-int dockerfile_check_syntax(const char *value, struct sw_err *err);
+[[nodiscard]] int dockerfile_check_syntax(const char *value, struct sw_err *err);
 void dockerfile_fini(struct dockerfile *file);
 
 /* The oldest Docker builder that supports a file. Where the builders give different results for the
@@ -110,9 +111,10 @@ bool dockerfile_needs_buildkit(const struct dockerfile *file);
 /** instruction_read() - parse a single instruction, such as an ONBUILD trigger, without validating
  * it. @out must be zeroed, and needs instruction_fini() even after a failure.
  * Return: 0; SW_E_INVALID; -ENOMEM. */
-int instruction_read(const char *text, char escape, struct instruction *out, struct sw_err *err);
+[[nodiscard]] int instruction_read(const char *text, char escape, struct instruction *out,
+                                   struct sw_err *err);
 /** instruction_check() - validate one instruction. Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED. */
-int instruction_check(const struct instruction *in, struct sw_err *err);
+[[nodiscard]] int instruction_check(const struct instruction *in, struct sw_err *err);
 void instruction_fini(struct instruction *in);
 
 /** instruction_flag() - the value of the flag --@name (borrowed): "true" if it has no value, NULL

@@ -35,15 +35,17 @@ struct expand {
 
 /** expand_total_add() - add @bytes to @total, which may be NULL.
  * Return: 0; SW_E_INVALID if it exceeds EXPAND_TOTAL_MAX. */
-int expand_total_add(struct expand_total *total, size_t bytes, struct sw_err *err);
+[[nodiscard]] int expand_total_add(struct expand_total *total, size_t bytes, struct sw_err *err);
 
 /** expand_word() - expand @s into a single word. Release @out with sw_free().
  * Return: 0; SW_E_INVALID; -ENOMEM. */
-int expand_word(const struct expand *x, const char *s, char **out, struct sw_err *err);
+[[nodiscard]] int expand_word(const struct expand *x, const char *s, char **out,
+                              struct sw_err *err);
 /** expand_words() - expand @s, split the result at unquoted whitespace, and append the words to
  * @out.
  * Return: as expand_word(). */
-int expand_words(const struct expand *x, const char *s, struct sw_strs *out, struct sw_err *err);
+[[nodiscard]] int expand_words(const struct expand *x, const char *s, struct sw_strs *out,
+                               struct sw_err *err);
 
 /**
  * instruction_expand() - copy an instruction with its variables expanded
@@ -55,8 +57,8 @@ int expand_words(const struct expand *x, const char *s, struct sw_strs *out, str
  *
  * Return: 0; SW_E_INVALID; -ENOMEM.
  */
-int instruction_expand(const struct instruction *in, const struct expand *x,
-                       struct instruction *out, struct sw_err *err);
+[[nodiscard]] int instruction_expand(const struct instruction *in, const struct expand *x,
+                                     struct instruction *out, struct sw_err *err);
 /** instruction_copy() - like instruction_expand(), but without expansion. */
 void instruction_copy(const struct instruction *in, struct instruction *out);
 

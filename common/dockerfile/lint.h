@@ -15,6 +15,7 @@ typedef void lint_note(void *arg, const char *text, unsigned line);
 
 /** dockerfile_lint() - @file must have passed dockerfile_check().
  * Return: 0; SW_E_INVALID if there are warnings and the file has "error=true"; -ENOMEM. */
-int dockerfile_lint(const struct dockerfile *file, lint_note *note, void *arg, struct sw_err *err);
+[[nodiscard]] int dockerfile_lint(const struct dockerfile *file, lint_note *note, void *arg,
+                                  struct sw_err *err);
 
 #endif

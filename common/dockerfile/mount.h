@@ -36,7 +36,7 @@ struct run_mount {
 /** run_mount_parse() - parse @flag, with or without its "--mount=" prefix. @out must be zeroed, and
  * needs run_mount_fini() even after a failure.
  * Return: 0; SW_E_INVALID with Docker's message. */
-int run_mount_parse(const char *flag, struct run_mount *out, struct sw_err *err);
+[[nodiscard]] int run_mount_parse(const char *flag, struct run_mount *out, struct sw_err *err);
 void run_mount_fini(struct run_mount *m);
 
 #endif

@@ -15,7 +15,8 @@ struct exposed_ports {
 
 /** exposed_ports_parse() - parse one argument. As in Docker, a host port before a colon is ignored.
  * Return: 0; SW_E_INVALID. */
-int exposed_ports_parse(const char *word, struct exposed_ports *out, struct sw_err *err);
+[[nodiscard]] int exposed_ports_parse(const char *word, struct exposed_ports *out,
+                                      struct sw_err *err);
 /** exposed_port_format() - format a port as "80/tcp". */
 void exposed_port_format(unsigned port, const char *protocol, char out[EXPOSED_PORT_MAX]);
 

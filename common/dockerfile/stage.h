@@ -43,9 +43,9 @@ struct stages {
  *
  * Return: 0; SW_E_INVALID with Docker's message; -ENOMEM.
  */
-int stages_plan(const struct dockerfile *file, const struct sw_strs *contexts,
-                const struct sw_strs *given, const char *target, struct stages *out,
-                struct sw_err *err);
+[[nodiscard]] int stages_plan(const struct dockerfile *file, const struct sw_strs *contexts,
+                              const struct sw_strs *given, const char *target, struct stages *out,
+                              struct sw_err *err);
 void stages_fini(struct stages *s);
 
 /** stages_context() - look up the named context for a @name that is not a stage. "alpine" and
@@ -60,7 +60,8 @@ size_t stages_find(const struct stages *s, size_t before, const char *name);
  * only during the build, through an ONBUILD trigger or a variable. @file is the one given to
  * stages_plan().
  * Return: 0; SW_E_INVALID. */
-int stages_need(const struct dockerfile *file, struct stages *s, size_t stage, struct sw_err *err);
+[[nodiscard]] int stages_need(const struct dockerfile *file, struct stages *s, size_t stage,
+                              struct sw_err *err);
 
 /** mount_option() - get the option @name from a flag such as "--mount=type=bind,from=x".
  * Return: a string for sw_free(); NULL if the option is absent. */

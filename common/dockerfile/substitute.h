@@ -25,6 +25,6 @@ struct substitute { /* all borrowed */
 
 /** substitute() - append the result to @s->out, stopping once that exceeds EXPANDED_MAX.
  * Return: 0; SW_E_INVALID, for example "x: is not allowed to be unset". */
-int substitute(const struct substitute *s, struct sw_err *err);
+[[nodiscard]] int substitute(const struct substitute *s, struct sw_err *err);
 
 #endif

@@ -23,11 +23,11 @@ struct field {
 #define FIELD_BROKEN (-1)
 /** field_next() - read the field at *@at and advance past it.
  * Return: 1; 0 at the end of the message; FIELD_BROKEN. */
-int field_next(const uint8_t **at, const uint8_t *end, struct field *out);
+[[nodiscard]] int field_next(const uint8_t **at, const uint8_t *end, struct field *out);
 
 /** field_find() - find the last field with number @no, since in protobuf the last one wins.
  * Return: 1; 0 if there is none; FIELD_BROKEN. */
-int field_find(const void *message, size_t len, unsigned no, struct field *out);
+[[nodiscard]] int field_find(const void *message, size_t len, unsigned no, struct field *out);
 
 /** field_put_num() - append a varint field. As in proto3, the value 0 is omitted. */
 void field_put_num(struct sw_buf *out, unsigned no, uint64_t value);

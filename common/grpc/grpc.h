@@ -66,8 +66,8 @@ struct grpc_ops {
  *
  * Return: 0; -ENOMEM.
  */
-int grpc_new(struct grpc **out, struct uv_loop_s *loop, bool server, const struct grpc_ops *ops,
-             void *arg, struct sw_err *err);
+[[nodiscard]] int grpc_new(struct grpc **out, struct uv_loop_s *loop, bool server,
+                           const struct grpc_ops *ops, void *arg, struct sw_err *err);
 /** grpc_input() - process bytes from the peer; @len 0 means end of file. Must not be called from an
  * event of this connection. */
 void grpc_input(struct grpc *g, const void *p, size_t len);
@@ -90,7 +90,8 @@ struct grpc_events {
 
 /** grpc_failure() - convert the arguments of end() to an error. @otherwise is the message if the
  * peer sent none. */
-int grpc_failure(int status, const char *text, const char *otherwise, struct sw_err *err);
+[[nodiscard]] int grpc_failure(int status, const char *text, const char *otherwise,
+                               struct sw_err *err);
 
 /**
  * grpc_call_new() - client: start a call
@@ -100,9 +101,9 @@ int grpc_failure(int status, const char *text, const char *otherwise, struct sw_
  * Return: 0; -ENOMEM; SW_E_INVALID if the metadata has control characters or exceeds GRPC_META_MAX;
  * SW_E_UNAVAILABLE if the connection has ended.
  */
-int grpc_call_new(struct grpc_call **out, struct grpc *g, const char *path,
-                  const struct grpc_meta *meta, size_t n_meta, const struct grpc_events *events,
-                  void *arg, struct sw_err *err);
+[[nodiscard]] int grpc_call_new(struct grpc_call **out, struct grpc *g, const char *path,
+                                const struct grpc_meta *meta, size_t n_meta,
+                                const struct grpc_events *events, void *arg, struct sw_err *err);
 /** grpc_serve() - server: accept the call. @events is borrowed and must outlive it. */
 void grpc_serve(struct grpc_call *c, const struct grpc_events *events, void *arg);
 const char *grpc_path(const struct grpc_call *c);

@@ -113,8 +113,8 @@ void call_tell(struct grpc_call *c);
 /* ---- send.c ---- */
 
 /** send_read() - the nghttp2_data_source_read_callback that supplies a stream's output. */
-ssize_t send_read(nghttp2_session *http2, int32_t id, uint8_t *buf, size_t len, uint32_t *flags,
-                  nghttp2_data_source *source, void *arg);
+[[nodiscard]] ssize_t send_read(nghttp2_session *http2, int32_t id, uint8_t *buf, size_t len,
+                                uint32_t *flags, nghttp2_data_source *source, void *arg);
 /** send_status() - server: complete the response like grpc_end(), without releasing @c. */
 void send_status(struct grpc_call *c, int status, const char *text, const void *details, size_t n);
 /** send_reset() - abort the call with RST_STREAM. */

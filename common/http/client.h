@@ -59,9 +59,9 @@ struct http_call_options {
 };
 
 /** http_call_start() - @opt is copied, @ops and @arg borrowed. Return: 0, -ENOMEM, errno. */
-int http_call_start(struct http_call **out, struct uv_loop_s *loop,
-                    const struct http_call_options *opt, const struct http_call_ops *ops, void *arg,
-                    struct sw_err *err);
+[[nodiscard]] int http_call_start(struct http_call **out, struct uv_loop_s *loop,
+                                  const struct http_call_options *opt,
+                                  const struct http_call_ops *ops, void *arg, struct sw_err *err);
 /** http_call_write() - body bytes, or raw ones once hijacked; copied. Return: bytes waiting. */
 size_t http_call_write(struct http_call *c, const void *data, size_t len);
 /** http_call_write_end() - the body is complete; hijacked: half-close. */

@@ -44,8 +44,8 @@ size_t http_stream_json(struct http_request *req, json_t *value);
  *
  * Return: 0; SW_E_INVALID with Go's wording ("unexpected EOF", ...); see also sw_json_check_size().
  */
-int http_body_json(const struct http_request *req, bool may_be_empty, json_t **out,
-                   struct sw_err *err);
+[[nodiscard]] int http_body_json(const struct http_request *req, bool may_be_empty, json_t **out,
+                                 struct sw_err *err);
 
 /* ---- filters=... --------------------------------------------------------------------------- */
 
@@ -58,11 +58,11 @@ struct docker_filters; /* opaque, filters.c */
  *
  * Return: 0; SW_E_INVALID with docker's text ("Invalid filter 'foo'", "invalid character ...").
  */
-int docker_filters_parse(struct docker_filters **out, const char *text, const char *const *allowed,
-                         struct sw_err *err);
+[[nodiscard]] int docker_filters_parse(struct docker_filters **out, const char *text,
+                                       const char *const *allowed, struct sw_err *err);
 /** docker_filters_of() - from the request's "filters" parameter. */
-int docker_filters_of(struct docker_filters **out, const struct http_request *req,
-                      const char *const *allowed, struct sw_err *err);
+[[nodiscard]] int docker_filters_of(struct docker_filters **out, const struct http_request *req,
+                                    const char *const *allowed, struct sw_err *err);
 void docker_filters_free(struct docker_filters *f);
 /** docker_filters_get() - the values of one key; NULL and *n == 0 when the key is not given. */
 const char *const *docker_filters_get(const struct docker_filters *f, const char *key, size_t *n);
@@ -83,12 +83,13 @@ bool docker_filters_labels(const struct docker_filters *f, const char *key,
  * docker_filters_bool() - a key with one of 1, 0, true, false
  * Return: 0, @out is @absent when not given; SW_E_INVALID "Invalid filter 'x=[y]'".
  */
-int docker_filters_bool(const struct docker_filters *f, const char *key, bool absent, bool *out,
-                        struct sw_err *err);
+[[nodiscard]] int docker_filters_bool(const struct docker_filters *f, const char *key, bool absent,
+                                      bool *out, struct sw_err *err);
 
 /** docker_filters_until() - parse the "until" filter with sw_timestamp_parse(). @out is set to the
  * earliest of its values in nanoseconds since the epoch, or to INT64_MAX if the filter is absent.
  * Return: 0; SW_E_INVALID "invalid filter 'until=x'". */
-int docker_filters_until(const struct docker_filters *f, int64_t *out, struct sw_err *err);
+[[nodiscard]] int docker_filters_until(const struct docker_filters *f, int64_t *out,
+                                       struct sw_err *err);
 
 #endif

@@ -71,9 +71,10 @@ struct http_exchange_head {
  * ops may be called before this returns (an answer at once): then *out is NULL.
  * Return: 0; -ENOMEM, nothing was called.
  */
-int http_exchange_new(struct http_request **out, struct http_router *router,
-                      const struct http_exchange_head *head, const struct http_exchange_ops *ops,
-                      void *transport, struct sw_err *err);
+[[nodiscard]] int http_exchange_new(struct http_request **out, struct http_router *router,
+                                    const struct http_exchange_head *head,
+                                    const struct http_exchange_ops *ops, void *transport,
+                                    struct sw_err *err);
 /** http_exchange_transport() - Return: the transport of @req if it was created with @ops; otherwise
  * NULL. */
 void *http_exchange_transport(const struct http_request *req, const struct http_exchange_ops *ops);

@@ -70,8 +70,8 @@ bool http_query_bool(const struct http_request *req, const char *name, bool abse
  * http_query_int() - a decimal number
  * Return: 0, @out is @absent when not given or empty; SW_E_INVALID with Go's text when malformed.
  */
-int http_query_int(const struct http_request *req, const char *name, int64_t absent, int64_t *out,
-                   struct sw_err *err);
+[[nodiscard]] int http_query_int(const struct http_request *req, const char *name, int64_t absent,
+                                 int64_t *out, struct sw_err *err);
 /** http_body() - the whole body (HTTP_BODY_WHOLE routes), zero-terminated; "" when empty. */
 const char *http_body(const struct http_request *req, size_t *len);
 /** http_body_length() - bytes as the client announced them, 0: no body, -1: unknown (chunked). */
@@ -210,8 +210,8 @@ struct http_router_options {
  *
  * Return: 0, -ENOMEM.
  */
-int http_router_new(struct http_router **out, const struct http_router_options *opt,
-                    struct sw_err *err);
+[[nodiscard]] int http_router_new(struct http_router **out, const struct http_router_options *opt,
+                                  struct sw_err *err);
 void http_router_free(struct http_router *r);
 /**
  * http_router_add() - @n routes, first match wins in the order of adding
@@ -220,7 +220,7 @@ void http_router_free(struct http_router *r);
  *
  * Return: 0; -ENOMEM; SW_E_INVALID for a malformed pattern.
  */
-int http_router_add(struct http_router *r, const struct http_route *routes, size_t n, void *arg,
-                    struct sw_err *err);
+[[nodiscard]] int http_router_add(struct http_router *r, const struct http_route *routes, size_t n,
+                                  void *arg, struct sw_err *err);
 
 #endif

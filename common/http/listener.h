@@ -113,7 +113,8 @@ void deadline_set(struct MHD_Connection *mhd, unsigned ms);
 
 /* peer.c */
 /** peer_remember() - record @peer (copied) for the adopted connection @fd. Return: 0; -errno. */
-int peer_remember(struct http_server *s, int fd, const struct http_peer *peer, struct sw_err *err);
+[[nodiscard]] int peer_remember(struct http_server *s, int fd, const struct http_peer *peer,
+                                struct sw_err *err);
 /** peer_forget() - the connection @fd is closed; it need not have been adopted. */
 void peer_forget(struct http_server *s, int fd);
 void peer_forget_all(struct http_server *s);

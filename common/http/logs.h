@@ -14,11 +14,11 @@ struct docker_log_query {
 
 /** docker_query_time() - parse the parameter @name as seconds since 1970, with a fraction.
  * @out: nanoseconds; 0 if it is absent. Return: 0; SW_E_INVALID. */
-int docker_query_time(const struct http_request *req, const char *name, int64_t *out,
-                      struct sw_err *err);
+[[nodiscard]] int docker_query_time(const struct http_request *req, const char *name, int64_t *out,
+                                    struct sw_err *err);
 /** docker_log_query() - from the request's parameters. Return: 0; SW_E_INVALID. */
-int docker_log_query(const struct http_request *req, struct docker_log_query *out,
-                     struct sw_err *err);
+[[nodiscard]] int docker_log_query(const struct http_request *req, struct docker_log_query *out,
+                                   struct sw_err *err);
 /** docker_log_start() - begin the answer; @tty: lines come as they are, without frames. */
 void docker_log_start(struct http_request *req, bool tty);
 /**

@@ -43,8 +43,9 @@ struct http_parser {
 void http_parser_init(struct http_parser *p);
 void http_parser_fini(struct http_parser *p);
 /** http_parser_feed() - more bytes. Return: 0; SW_E_PROTOCOL, -ENOMEM: feed no more. */
-int http_parser_feed(struct http_parser *p, const void *data, size_t len, struct sw_err *err);
+[[nodiscard]] int http_parser_feed(struct http_parser *p, const void *data, size_t len,
+                                   struct sw_err *err);
 /** http_parser_eof() - the peer closed. Return: 0 when the answer is complete; SW_E_PROTOCOL. */
-int http_parser_eof(struct http_parser *p, struct sw_err *err);
+[[nodiscard]] int http_parser_eof(struct http_parser *p, struct sw_err *err);
 
 #endif

@@ -39,10 +39,11 @@ void http_proxy(struct http_request *req, struct uv_loop_s *loop,
  *
  * Answers above @max bytes fail. Return: 0, -ENOMEM, errno.
  */
-int http_fetch(struct uv_loop_s *loop, const struct http_daemon *to, const char *target, size_t max,
-               void (*done)(int status, const char *body, size_t len, const struct sw_err *err,
-                            void *arg),
-               void *arg, struct sw_err *err);
+[[nodiscard]] int http_fetch(struct uv_loop_s *loop, const struct http_daemon *to,
+                             const char *target, size_t max,
+                             void (*done)(int status, const char *body, size_t len,
+                                          const struct sw_err *err, void *arg),
+                             void *arg, struct sw_err *err);
 
 #define HTTP_RELAY_WHOLE ((size_t)64 << 10) /* http_relay() streams what is longer than this */
 
@@ -71,7 +72,8 @@ struct http_relay_ops {
  * passed on.
  * Return: 0; -ENOMEM or another errno, in which case @req and @arg stay with the caller.
  */
-int http_relay(struct http_request *req, struct uv_loop_s *loop, const struct http_daemon *to,
-               const struct http_relay_ops *ops, void *arg, struct sw_err *err);
+[[nodiscard]] int http_relay(struct http_request *req, struct uv_loop_s *loop,
+                             const struct http_daemon *to, const struct http_relay_ops *ops,
+                             void *arg, struct sw_err *err);
 
 #endif

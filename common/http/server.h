@@ -32,8 +32,9 @@ struct http_server_options {
  *
  * Return: 0, -ENOMEM.
  */
-int http_server_new(struct http_server **out, struct uv_loop_s *loop, struct http_router *router,
-                    const struct http_server_options *opt, struct sw_err *err);
+[[nodiscard]] int http_server_new(struct http_server **out, struct uv_loop_s *loop,
+                                  struct http_router *router, const struct http_server_options *opt,
+                                  struct sw_err *err);
 /**
  * http_server_listen_unix() - replaces a socket file nobody listens on
  * @path: copied; unlinked at close
@@ -42,16 +43,16 @@ int http_server_new(struct http_server **out, struct uv_loop_s *loop, struct htt
  *
  * Return: 0; -EADDRINUSE when another process answers there; any errno.
  */
-int http_server_listen_unix(struct http_server *s, const char *path, mode_t mode, gid_t gid,
-                            struct sw_err *err);
+[[nodiscard]] int http_server_listen_unix(struct http_server *s, const char *path, mode_t mode,
+                                          gid_t gid, struct sw_err *err);
 /**
  * http_server_listen_tcp() - @addr is "127.0.0.1:8080", "[::1]:8080"; port 0: any
  * @port: filled with the port in use, may be NULL
  */
-int http_server_listen_tcp(struct http_server *s, const char *addr, uint16_t *port,
-                           struct sw_err *err);
+[[nodiscard]] int http_server_listen_tcp(struct http_server *s, const char *addr, uint16_t *port,
+                                         struct sw_err *err);
 /** http_server_listen_fd() - take over a listening socket (socket activation, inherited). Owned. */
-int http_server_listen_fd(struct http_server *s, int fd, struct sw_err *err);
+[[nodiscard]] int http_server_listen_fd(struct http_server *s, int fd, struct sw_err *err);
 /**
  * http_server_adopt() - serve a connection that was accepted elsewhere
  * @fd: a connected Unix stream socket; owned, even on failure. It is counted against the connection
@@ -60,8 +61,8 @@ int http_server_listen_fd(struct http_server *s, int fd, struct sw_err *err);
  *
  * Return: 0; SW_E_UNAVAILABLE if there is no Unix listener or it has too many connections; -errno.
  */
-int http_server_adopt(struct http_server *s, int fd, const struct http_peer *peer,
-                      struct sw_err *err);
+[[nodiscard]] int http_server_adopt(struct http_server *s, int fd, const struct http_peer *peer,
+                                    struct sw_err *err);
 /** http_server_hold() - while @held is true, no connection is accepted and no request is read, so
  * clients wait. Meant for the time before the first request. Not legal after http_server_close(). */
 void http_server_hold(struct http_server *s, bool held);

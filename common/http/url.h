@@ -28,7 +28,7 @@ struct http_url {
  *
  * Return: 0; SW_E_INVALID for a bad escape, a decoded zero byte or a target without '/'; -ENOMEM.
  */
-int http_url_parse(struct http_url *out, const char *target, struct sw_err *err);
+[[nodiscard]] int http_url_parse(struct http_url *out, const char *target, struct sw_err *err);
 void http_url_fini(struct http_url *u);
 
 /** http_url_decode() - in place. Return: false on a bad escape or "%00". */

@@ -38,7 +38,7 @@ struct websocket_piece {
 
 /** websocket_read() - take the next piece of a frame from *@p, and advance *@p and *@len.
  * Return: 1; 0 if more input is needed; negative on a protocol error. */
-int websocket_read(struct websocket_reader *r, uint8_t **p, size_t *len,
-                   struct websocket_piece *out);
+[[nodiscard]] int websocket_read(struct websocket_reader *r, uint8_t **p, size_t *len,
+                                 struct websocket_piece *out);
 
 #endif

@@ -19,28 +19,30 @@
  * syscalls: open, write, fsync, rename, unlink
  * Return: 0 or -errno; the old file is then intact and the temporary one gone.
  */
-int sw_file_write(const char *path, const void *bytes, size_t n, mode_t mode, struct sw_err *err);
+[[nodiscard]] int sw_file_write(const char *path, const void *bytes, size_t n, mode_t mode,
+                                struct sw_err *err);
 /**
  * sw_file_read() - append the whole file to @out
  * @max: bytes, below SIZE_MAX; longer files are refused
  *
  * Return: 0; SW_FILE_ABSENT; -EFBIG; other -errno; -ENOMEM. @out is unchanged unless 0.
  */
-int sw_file_read(const char *path, size_t max, struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int sw_file_read(const char *path, size_t max, struct sw_buf *out,
+                               struct sw_err *err);
 /** sw_fd_read() - append the rest of @fd (borrowed) to @out, up to @max bytes.
  * Return: 0; -EFBIG if there is more, with part of it in @out; -EISDIR; another -errno;
  * -ENOMEM. */
-int sw_fd_read(int fd, size_t max, struct sw_buf *out);
+[[nodiscard]] int sw_fd_read(int fd, size_t max, struct sw_buf *out);
 /** sw_dir_names() - append the names in the directory @dir, sorted bytewise. @dir is borrowed and
  * may be an O_PATH descriptor.
  * Return: 0; -errno. */
-int sw_dir_names(int dir, struct sw_strs *out);
+[[nodiscard]] int sw_dir_names(int dir, struct sw_strs *out);
 /** sw_dir_make() - create @path and its missing parents with @mode; an existing folder is fine.
  * Return: 0 or -errno (-ENOTDIR when a file is in the way). */
-int sw_dir_make(const char *path, mode_t mode, struct sw_err *err);
+[[nodiscard]] int sw_dir_make(const char *path, mode_t mode, struct sw_err *err);
 /** sw_dir_make_for() - the folder that @path lies in. */
-int sw_dir_make_for(const char *path, mode_t mode, struct sw_err *err);
+[[nodiscard]] int sw_dir_make_for(const char *path, mode_t mode, struct sw_err *err);
 /** sw_file_remove() - unlink and fsync the folder. Return: 0, SW_FILE_ABSENT, -errno. */
-int sw_file_remove(const char *path, struct sw_err *err);
+[[nodiscard]] int sw_file_remove(const char *path, struct sw_err *err);
 
 #endif

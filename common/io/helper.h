@@ -47,7 +47,8 @@ struct sw_helper_options { /* all borrowed for the call */
  * Return: 0; -errno, and on_exit() is not called.
  * syscalls: fork, setsid, execve, prctl
  */
-int sw_helper_spawn(struct sw_helper **slot, const struct sw_helper_options *o, struct sw_err *err);
+[[nodiscard]] int sw_helper_spawn(struct sw_helper **slot, const struct sw_helper_options *o,
+                                  struct sw_err *err);
 pid_t sw_helper_pid(const struct sw_helper *h);
 /** sw_helper_kill() - send a signal. The pid cannot have been reused, since it is not yet reaped. */
 void sw_helper_kill(struct sw_helper *h, int signo);

@@ -25,12 +25,12 @@ struct sw_hostport {
  *
  * Return: 0; SW_E_INVALID in words.
  */
-int sw_hostport_parse(const char *s, uint16_t default_port, struct sw_hostport *out,
-                      struct sw_err *err);
+[[nodiscard]] int sw_hostport_parse(const char *s, uint16_t default_port, struct sw_hostport *out,
+                                    struct sw_err *err);
 /** sw_hostport_numeric() - the socket address of a numeric host; "" is the wildcard of both
  * families. Return: 0; SW_E_INVALID when the host is a name. */
-int sw_hostport_numeric(const struct sw_hostport *hp, struct sockaddr_storage *out,
-                        struct sw_err *err);
+[[nodiscard]] int sw_hostport_numeric(const struct sw_hostport *hp, struct sockaddr_storage *out,
+                                      struct sw_err *err);
 /** sw_ip_sockaddr() - build the socket address of @ip and @port. Return: its length. */
 uint32_t sw_ip_sockaddr(struct sw_ip ip, uint16_t port, struct sockaddr_storage *out);
 /** sw_ip_of_sockaddr() - the address in @sa; empty if @sa is NULL or of another family. */

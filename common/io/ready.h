@@ -12,6 +12,6 @@
  * Return: 0, also when nobody wants to know; -errno.
  * Source: sd_notify(3), "Notes": the protocol.
  */
-int sw_ready(struct sw_err *err);
+[[nodiscard]] int sw_ready(struct sw_err *err);
 
 #endif

@@ -14,8 +14,9 @@
  * the tree is. Blocks: for worker threads.
  * Return: 0, also when there is nothing; -errno.
  */
-int sw_remove_tree(const char *path, struct sw_err *err);
+[[nodiscard]] int sw_remove_tree(const char *path, struct sw_err *err);
 /** sw_remove_tree_until() - the same, but returns -ECANCELED soon after another thread sets @stop. */
-int sw_remove_tree_until(const char *path, const atomic_bool *stop, struct sw_err *err);
+[[nodiscard]] int sw_remove_tree_until(const char *path, const atomic_bool *stop,
+                                       struct sw_err *err);
 
 #endif

@@ -37,6 +37,6 @@ struct sw_run_options {      /* all borrowed for the call */
  * than @max_bytes; -errno if it could not be started.
  * syscalls: clone, execve, memfd_create, pidfd_open, poll, kill, wait4
  */
-int sw_run(const struct sw_run_options *o, struct sw_err *err);
+[[nodiscard]] int sw_run(const struct sw_run_options *o, struct sw_err *err);
 
 #endif

@@ -42,8 +42,8 @@ void sw_syncer_add(struct sw_syncer *s, const char *path);
  * Return: 0 if @done will be called; SW_SYNCER_CLEAN if there is nothing to wait for; the
  * error of a failed sync.
  */
-int sw_syncer_wait(struct sw_syncer *s, int64_t since_ns,
-                   void (*done)(void *arg, const struct sw_err *err), void *arg,
-                   struct sw_err *err);
+[[nodiscard]] int sw_syncer_wait(struct sw_syncer *s, int64_t since_ns,
+                                 void (*done)(void *arg, const struct sw_err *err), void *arg,
+                                 struct sw_err *err);
 
 #endif

@@ -18,6 +18,6 @@ struct sw_tcp_owner { /* of the process that created the socket */
  * Return: 0; -ENOENT if this network namespace has no such socket, or if the kernel lacks tcp_diag;
  * -ECONNRESET if its process has closed it; -ENOSYS on other systems than Linux; -errno.
  */
-int sw_tcp_owner(int fd, struct sw_tcp_owner *out);
+[[nodiscard]] int sw_tcp_owner(int fd, struct sw_tcp_owner *out);
 
 #endif

@@ -25,8 +25,8 @@ struct sw_timer {
  */
 void sw_timer_init(struct sw_timer *t, struct uv_loop_s *loop, void (*fire)(void *arg), void *arg);
 /** sw_timer_try_init() - the same for swarm-netd, which must keep running. Return: 0; -ENOMEM. */
-int sw_timer_try_init(struct sw_timer *t, struct uv_loop_s *loop, void (*fire)(void *arg),
-                      void *arg, struct sw_err *err);
+[[nodiscard]] int sw_timer_try_init(struct sw_timer *t, struct uv_loop_s *loop,
+                                    void (*fire)(void *arg), void *arg, struct sw_err *err);
 /** sw_timer_fini() - stop and release; legal on a zeroed struct and twice. */
 void sw_timer_fini(struct sw_timer *t);
 /** sw_timer_start() - fire once in @ms milliseconds, in place of an earlier start. */

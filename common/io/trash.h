@@ -22,8 +22,8 @@ struct sw_trash; /* opaque */
  *
  * Return: 0; -errno.
  */
-int sw_trash_new(struct sw_trash **out, const char *path, const char *prefix, size_t limit,
-                 struct sw_err *err);
+[[nodiscard]] int sw_trash_new(struct sw_trash **out, const char *path, const char *prefix,
+                               size_t limit, struct sw_err *err);
 /** sw_trash_ref(), sw_trash_unref() - loop thread only; NULL is legal. Dropping the last reference
  * stops the thread after the file that it is removing. */
 struct sw_trash *sw_trash_ref(struct sw_trash *t);
@@ -34,6 +34,6 @@ void sw_trash_unref(struct sw_trash *t);
  * Return: 0, also if it does not exist; -EBUSY: the limit is reached; -EXDEV: it is on another file
  * system; -errno. After an error @path is unchanged.
  */
-int sw_trash_put(struct sw_trash *t, const char *path);
+[[nodiscard]] int sw_trash_put(struct sw_trash *t, const char *path);
 
 #endif

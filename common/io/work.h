@@ -72,14 +72,14 @@ struct sw_work_ops {
 /** sw_work_start() - start a may-hang job that owns its data, so that the caller can stop waiting
  * for it. @ops is copied. @out is valid until done() or sw_work_abandon().
  * Return: 0; -EAGAIN if no thread can be created. */
-int sw_work_start(struct sw_work **out, struct uv_loop_s *loop, const struct sw_work_ops *ops,
-                  struct sw_err *err);
+[[nodiscard]] int sw_work_start(struct sw_work **out, struct uv_loop_s *loop,
+                                const struct sw_work_ops *ops, struct sw_err *err);
 /** sw_work_abandon() - stop waiting for a job from sw_work_start(): done() is not called, and the
  * loop may exit. The thread ends with the process at the latest. @w may be NULL. */
 void sw_work_abandon(struct sw_work *w);
 
 /** sw_work_detach() - start a may-hang job that no loop waits for. Any thread.
  * Return: 0; -EAGAIN if no thread can be created. */
-int sw_work_detach(sw_work_fn *run, void *arg);
+[[nodiscard]] int sw_work_detach(sw_work_fn *run, void *arg);
 
 #endif

@@ -89,9 +89,11 @@ struct codec {
 
 /** codec_read() - fill or update @msg from @object.
  * Return: 0; SW_E_INVALID or SW_E_UNSUPPORTED, naming the member; -ENOMEM. */
-int codec_read(const struct codec *c, void *msg, const json_t *object, struct sw_err *err);
+[[nodiscard]] int codec_read(const struct codec *c, void *msg, const json_t *object,
+                             struct sw_err *err);
 /** codec_decode() - a new message. @out: pb_free(). */
-int codec_decode(const struct codec *c, const json_t *object, void *out, struct sw_err *err);
+[[nodiscard]] int codec_decode(const struct codec *c, const json_t *object, void *out,
+                               struct sw_err *err);
 /**
  * codec_read_request() - like codec_read(), but accept what earlier versions accepted
  * @was:      the message that @msg will replace, or NULL. An unsupported value is kept if @was has
@@ -99,23 +101,23 @@ int codec_decode(const struct codec *c, const json_t *object, void *out, struct 
  * @warnings: receives a text for each ignored member, up to a limit. Control characters in the
  *            keys of maps are not escaped.
  */
-int codec_read_request(const struct codec *c, void *msg, const json_t *object, const void *was,
-                       struct sw_strs *warnings, struct sw_err *err);
+[[nodiscard]] int codec_read_request(const struct codec *c, void *msg, const json_t *object,
+                                     const void *was, struct sw_strs *warnings, struct sw_err *err);
 /** codec_write() - the message as an object; NULL message or memory gone: NULL. */
 json_t *codec_write(const struct codec *c, const void *msg);
 /* codec_write() of a compound literal of the type @T. Its strings may be NULL, or borrowed with CODEC_TEXT(). */
 #define CODEC_WRITE(c, T, ...) codec_write(&(c), &(T){ __VA_ARGS__ })
 #define CODEC_TEXT(s)          ((char *)(uintptr_t)(const char *){ s })
 /** codec_write_into() - add the members to @object. Return: 0, -ENOMEM. */
-int codec_write_into(const struct codec *c, const void *msg, json_t *object);
+[[nodiscard]] int codec_write_into(const struct codec *c, const void *msg, json_t *object);
 
 /* For custom members. */
 json_t *codec_strings(size_t n, char *const *strings);
 json_t *codec_labels(size_t n, void *const *labels);
 /** codec_type_error() - in Go's words, with the path to the member that is read; @member: below it,
  * NULL or its own name: itself. */
-int codec_type_error(const json_t *value, const char *member, const char *wanted,
-                     struct sw_err *err);
+[[nodiscard]] int codec_type_error(const json_t *value, const char *member, const char *wanted,
+                                   struct sw_err *err);
 /** codec_was_taken() - in codec_read_request(), check whether the old message has @value at this
  * place. @member is a child of the member being read, or NULL for that member itself. */
 bool codec_was_taken(const char *member, const json_t *value);
@@ -129,6 +131,6 @@ bool codec_ignore(const char *member);
  *
  * Return: SW_E_UNSUPPORTED.
  */
-int codec_refuse(const char *member, const char *value, struct sw_err *err);
+[[nodiscard]] int codec_refuse(const char *member, const char *value, struct sw_err *err);
 
 #endif

@@ -29,7 +29,7 @@ bool docker_json_bool(const json_t *object, const char *key, bool absent);
  * docker_json_check() - @key, when given, must be of @type
  * Return: 0; SW_E_INVALID "json: cannot unmarshal string into Go struct field <where> of type int".
  */
-int docker_json_check(const json_t *object, const char *key, json_type type, const char *where,
-                      struct sw_err *err);
+[[nodiscard]] int docker_json_check(const json_t *object, const char *key, json_type type,
+                                    const char *where, struct sw_err *err);
 
 #endif

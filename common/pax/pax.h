@@ -43,11 +43,11 @@ void pax_decode_xattr_name(char *name);
 
 /** pax_compact_nanoseconds() - those of a compact entry with the user name @user, which may be NULL.
  * Return: 0 if that is an ordinary name. */
-long pax_compact_nanoseconds(const char *user);
+[[nodiscard]] long pax_compact_nanoseconds(const char *user);
 
 /** pax_add_header() - append all blocks that precede the data of @e to @out. Return: 0; -E2BIG if
  * the extended header exceeds PAX_RECORDS_MAX; -ENOMEM. */
-int pax_add_header(struct sw_buf *out, const struct pax_entry *e);
+[[nodiscard]] int pax_add_header(struct sw_buf *out, const struct pax_entry *e);
 
 /** pax_add_padding() - append the zeros that follow @len bytes of data. */
 void pax_add_padding(struct sw_buf *out, uint64_t len);

@@ -32,7 +32,8 @@ void sw_chunk_compress(const void *data, size_t len, struct sw_buf *out);
 void sw_chunk_compress_fast(const void *data, size_t len, struct sw_buf *out);
 /** sw_chunk_expand() - append the chunk whose stream begins at *@at to @out, and advance *@at towards @end.
  * Return: 0; SW_E_INVALID; -ENOMEM. */
-int sw_chunk_expand(const uint8_t **at, const uint8_t *end, struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int sw_chunk_expand(const uint8_t **at, const uint8_t *end, struct sw_buf *out,
+                                  struct sw_err *err);
 
 /** sw_chunks_have_magic() - whether @data begins as an index and a compressed archive do. */
 bool sw_chunks_have_magic(const uint8_t *data, size_t len);

@@ -39,6 +39,6 @@ bool sw_project_has_all_files(const Swarm__V1__ContainerSpec *c,
 bool sw_project_path_is_valid(const char *path, unsigned depth_max);
 /** sw_project_check() - validate the project mounts of @c. Parts without a mount are accepted, so that any
  * client can remove a mount. Return: 0; SW_E_INVALID. */
-int sw_project_check(const Swarm__V1__ContainerSpec *c, struct sw_err *err);
+[[nodiscard]] int sw_project_check(const Swarm__V1__ContainerSpec *c, struct sw_err *err);
 
 #endif

@@ -41,7 +41,8 @@ void rpc_channel_rekey_send(struct channel *c, uint64_t now_ms);
 void rpc_channel_rekey_recv(struct channel *c);
 /** rpc_channel_seal() - append one record with @n bytes of frames. Return: 0, -ENOMEM, SW_E_CRYPTO.
  */
-int rpc_channel_seal(struct channel *c, const uint8_t *plain, size_t n, struct sw_buf *out);
+[[nodiscard]] int rpc_channel_seal(struct channel *c, const uint8_t *plain, size_t n,
+                                   struct sw_buf *out);
 /**
  * rpc_channel_open() - the body of one record
  * @body:  opened in place
@@ -49,8 +50,8 @@ int rpc_channel_seal(struct channel *c, const uint8_t *plain, size_t n, struct s
  *
  * Return: 0; SW_E_CRYPTO.
  */
-int rpc_channel_open(struct channel *c, uint8_t *body, size_t n, size_t *plain_len,
-                     struct sw_err *err);
+[[nodiscard]] int rpc_channel_open(struct channel *c, uint8_t *body, size_t n, size_t *plain_len,
+                                   struct sw_err *err);
 
 /**
  * rpc_record_take() - find one whole record at the front of @bytes

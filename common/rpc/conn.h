@@ -188,8 +188,10 @@ uint64_t rpc_conn_now_ms(const struct sw_rpc_conn *c);
 extern const struct transport_cb rpc_conn_transport_cb;
 
 /* connrx.c: what arrives. Both: 0, or < 0 and the connection must die. */
-int rpc_conn_bytes(struct sw_rpc_conn *c, uint8_t *bytes, size_t n, struct sw_err *err);
-int rpc_conn_frames(struct sw_rpc_conn *c, const uint8_t *plain, size_t n, struct sw_err *err);
+[[nodiscard]] int rpc_conn_bytes(struct sw_rpc_conn *c, uint8_t *bytes, size_t n,
+                                 struct sw_err *err);
+[[nodiscard]] int rpc_conn_frames(struct sw_rpc_conn *c, const uint8_t *plain, size_t n,
+                                  struct sw_err *err);
 
 /* sendq.c: what leaves */
 void rpc_conn_send(struct sw_rpc_conn *c);
@@ -213,10 +215,11 @@ void rpc_stream_reset(struct sw_rpc_stream *s, const struct sw_err *why);
 /** rpc_stream_due() - have rpc_stream_deliver() and rpc_stream_writable() run in a later turn. */
 void rpc_stream_due(struct sw_rpc_stream *s);
 /** rpc_stream_credit() - the peer gave @n bytes. Return: 0, SW_E_PROTOCOL. */
-int rpc_stream_credit(struct sw_rpc_stream *s, uint32_t n, struct sw_err *err);
+[[nodiscard]] int rpc_stream_credit(struct sw_rpc_stream *s, uint32_t n, struct sw_err *err);
 
 /* streamrx.c */
-int rpc_stream_data(struct sw_rpc_stream *s, const struct frame *f, struct sw_err *err);
+[[nodiscard]] int rpc_stream_data(struct sw_rpc_stream *s, const struct frame *f,
+                                  struct sw_err *err);
 void rpc_stream_peer_end(struct sw_rpc_stream *s);
 void rpc_stream_peer_status(struct sw_rpc_stream *s, const struct sw_err *status);
 void rpc_stream_deliver(struct sw_rpc_stream *s);
@@ -230,7 +233,7 @@ extern const struct sw_rpc_stream_cb rpc_call_server_cb;
 void rpc_server_conn_up(struct sw_rpc_conn *c); /* no longer half open */
 /* Dead; @was: before. */
 void rpc_server_conn_gone(struct sw_rpc_conn *c, enum conn_state was, const struct sw_err *why);
-int rpc_server_verify(struct sw_rpc_conn *c, struct sw_err *err);
+[[nodiscard]] int rpc_server_verify(struct sw_rpc_conn *c, struct sw_err *err);
 
 /* dial.c */
 void rpc_dial_free(struct sw_rpc_conn *c);

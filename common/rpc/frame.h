@@ -49,7 +49,8 @@ struct frame {
  * Return: 0; 1 when the record is used up; SW_E_PROTOCOL for anything that no peer of ours sends:
  * unknown type, flags of another type, wrong length for its type, cut.
  */
-int rpc_frame_next(const uint8_t **p, size_t *left, struct frame *out, struct sw_err *err);
+[[nodiscard]] int rpc_frame_next(const uint8_t **p, size_t *left, struct frame *out,
+                                 struct sw_err *err);
 /** rpc_frame_put() - header and payload appended; a failure sticks to @out. @f->payload may be NULL
  * when the caller appends it. */
 void rpc_frame_put(struct sw_buf *out, const struct frame *f);
@@ -67,14 +68,15 @@ struct rpc_frame_open {
     uint64_t deadline_ms;
 };
 void rpc_frame_put_open(struct sw_buf *out, uint32_t stream, const struct rpc_frame_open *open);
-int rpc_frame_open(const struct frame *f, struct rpc_frame_open *out, struct sw_err *err);
+[[nodiscard]] int rpc_frame_open(const struct frame *f, struct rpc_frame_open *out,
+                                 struct sw_err *err);
 
 void rpc_frame_put_window(struct sw_buf *out, uint32_t stream, uint32_t credit);
 uint32_t rpc_frame_window(const struct frame *f);
 
 void rpc_frame_put_welcome(struct sw_buf *out, const char *address, int64_t now_ns);
 /** rpc_frame_welcome() - @address: room for @room bytes. Return: 0, SW_E_PROTOCOL. */
-int rpc_frame_welcome(const struct frame *f, char *address, size_t room, int64_t *now_ns,
-                      struct sw_err *err);
+[[nodiscard]] int rpc_frame_welcome(const struct frame *f, char *address, size_t room,
+                                    int64_t *now_ns, struct sw_err *err);
 
 #endif

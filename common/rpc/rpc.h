@@ -67,12 +67,14 @@ enum sw_rpc_purpose {
 #define SW_RPC_MANAGER   SW_BIT(SW_ROLE_MANAGER)
 #define SW_RPC_LOCAL     SW_BIT(3) /* a process on this machine, over a Unix socket */
 #define SW_RPC_MEMBER    (SW_RPC_WORKER | SW_RPC_MANAGER)
+/* its certificate is that of a node which a later join has replaced; only a server's verify() sets this */
+#define SW_RPC_REPLACED SW_BIT(5)
 /* in a method's mask: also allow peers with an outdated certificate */
 #define SW_RPC_OUTDATED SW_BIT(4)
 
 struct sw_rpc_peer {
     enum sw_rpc_purpose purpose;
-    unsigned kind; /* one of SW_RPC_ANONYMOUS, _WORKER, _MANAGER, _LOCAL */
+    unsigned kind; /* one of SW_RPC_ANONYMOUS, _WORKER, _MANAGER, _LOCAL, _REPLACED */
     enum sw_role role;
     struct sw_id node_id; /* zero when anonymous or local */
     struct sw_id cluster_id;
@@ -126,8 +128,8 @@ struct sw_rpc_open {
  * @out: borrowed, see the rules on top
  * Return: 0; SW_E_UNAVAILABLE when the connection is not up; -ENOMEM.
  */
-int sw_rpc_stream_open(struct sw_rpc_stream **out, struct sw_rpc_conn *conn,
-                       const struct sw_rpc_open *open, struct sw_err *err);
+[[nodiscard]] int sw_rpc_stream_open(struct sw_rpc_stream **out, struct sw_rpc_conn *conn,
+                                     const struct sw_rpc_open *open, struct sw_err *err);
 
 /** sw_rpc_stream_set_cb() - replace callbacks and argument, usually inside on_open.
  * @cb: borrowed for the stream's life; NULL: nobody listens any more, what was sent still goes out
@@ -140,10 +142,11 @@ void sw_rpc_stream_set_cb(struct sw_rpc_stream *s, const struct sw_rpc_stream_cb
  * Return: 0; SW_RPC_FULL: taken, but wait for on_writable before the next; SW_E_INVALID: longer
  * than SW_RPC_MESSAGE_MAX or after our end; SW_E_EXHAUSTED: SW_RPC_QUEUE_MAX waiting; -ENOMEM.
  */
-int sw_rpc_stream_send(struct sw_rpc_stream *s, const void *bytes, size_t len, struct sw_err *err);
+[[nodiscard]] int sw_rpc_stream_send(struct sw_rpc_stream *s, const void *bytes, size_t len,
+                                     struct sw_err *err);
 /** sw_rpc_stream_send_msg() - the same for a protobuf message, packed in place. */
-int sw_rpc_stream_send_msg(struct sw_rpc_stream *s, const struct ProtobufCMessage *msg,
-                           struct sw_err *err);
+[[nodiscard]] int sw_rpc_stream_send_msg(struct sw_rpc_stream *s,
+                                         const struct ProtobufCMessage *msg, struct sw_err *err);
 
 /** sw_rpc_stream_end() - we send no more; what was sent still goes out. Twice is harmless. */
 void sw_rpc_stream_end(struct sw_rpc_stream *s);
@@ -180,7 +183,8 @@ struct sw_rpc_call {
 
 /** sw_rpc_call() - one request, one answer. Return: as sw_rpc_stream_open() and _send(); done is
  * then never called. */
-int sw_rpc_call(struct sw_rpc_conn *conn, const struct sw_rpc_call *call, struct sw_err *err);
+[[nodiscard]] int sw_rpc_call(struct sw_rpc_conn *conn, const struct sw_rpc_call *call,
+                              struct sw_err *err);
 
 /** sw_rpc_reply() - answer inside or after on_call: send and end. @s is dead afterwards, except
  * for its on_close when callbacks were set. Errors are handled here (the stream is failed). */
@@ -255,7 +259,8 @@ struct sw_rpc_dial {
  * Return: 0; SW_E_INVALID for a malformed address or missing identity or token; -ENOMEM. All that
  * goes wrong later is told to on_down, e.g. "connect to 10.0.0.1:2377: connection refused".
  */
-int sw_rpc_dial(struct sw_rpc_conn **out, const struct sw_rpc_dial *dial, struct sw_err *err);
+[[nodiscard]] int sw_rpc_dial(struct sw_rpc_conn **out, const struct sw_rpc_dial *dial,
+                              struct sw_err *err);
 
 /** sw_rpc_conn_close() - end it now. Open streams get on_close(SW_E_CANCELED) inside this call,
  * the connection gets no on_down; nothing calls back afterwards. NULL is legal. */
@@ -266,7 +271,7 @@ bool sw_rpc_conn_is_up(const struct sw_rpc_conn *conn);
 const struct sw_rpc_peer *sw_rpc_conn_peer(const struct sw_rpc_conn *conn);
 /** sw_rpc_conn_open_peer() - sw_unix_open_peer() for @conn. It fails if that is not a Unix
  * socket. */
-int sw_rpc_conn_open_peer(const struct sw_rpc_conn *conn);
+[[nodiscard]] int sw_rpc_conn_open_peer(const struct sw_rpc_conn *conn);
 /** sw_rpc_conn_root() - JOIN: the root that matched the token; to be trusted from now on. */
 const struct sw_root *sw_rpc_conn_root(const struct sw_rpc_conn *conn);
 /** sw_rpc_conn_set_data() - a pointer of the user's, e.g. its session. Not touched here. */
@@ -321,8 +326,8 @@ struct sw_rpc_listen {
  * use"; other -errno of bind likewise in words; -ENOMEM. A stale socket file is replaced, a live
  * one is -EADDRINUSE.
  */
-int sw_rpc_server_new(struct sw_rpc_server **out, const struct sw_rpc_listen *listen,
-                      struct sw_err *err);
+[[nodiscard]] int sw_rpc_server_new(struct sw_rpc_server **out, const struct sw_rpc_listen *listen,
+                                    struct sw_err *err);
 /** sw_rpc_server_free() - stop and close all its connections as sw_rpc_conn_close() does. Memory
  * goes when the loop has run the close callbacks. NULL is legal. */
 void sw_rpc_server_free(struct sw_rpc_server *server);

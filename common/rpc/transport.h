@@ -51,21 +51,21 @@ struct transport { /* first member of each kind */
 uint8_t *rpc_transport_read_buffer(void);
 
 /** rpc_transport_tcp_dial() - on_open tells the outcome, in a later turn. */
-int rpc_transport_tcp_dial(struct transport **out, struct uv_loop_s *loop,
-                           const struct sockaddr *to, struct sw_err *err);
+[[nodiscard]] int rpc_transport_tcp_dial(struct transport **out, struct uv_loop_s *loop,
+                                         const struct sockaddr *to, struct sw_err *err);
 /** rpc_transport_tcp_accept() - @address: text of the peer's address and port, @room bytes. */
-int rpc_transport_tcp_accept(struct transport **out, struct uv_stream_s *listener, char *address,
-                             size_t room, struct sw_err *err);
+[[nodiscard]] int rpc_transport_tcp_accept(struct transport **out, struct uv_stream_s *listener,
+                                           char *address, size_t room, struct sw_err *err);
 /** rpc_transport_tcp_peer() - the same text for a dialed connection. */
 void rpc_transport_tcp_peer(struct transport *t, char *address, size_t room);
 /** rpc_transport_tcp_read() - begin to read; callbacks follow. */
-int rpc_transport_tcp_read(struct transport *t);
+[[nodiscard]] int rpc_transport_tcp_read(struct transport *t);
 /** rpc_transport_tcp_pause() - stop reading until the next rpc_transport_tcp_read(). */
 void rpc_transport_tcp_pause(struct transport *t);
 
 /** rpc_transport_unix_new() - @fd: owned on success, connected. Reads at once. */
-int rpc_transport_unix_new(struct transport **out, struct uv_loop_s *loop, int fd,
-                           struct sw_err *err);
+[[nodiscard]] int rpc_transport_unix_new(struct transport **out, struct uv_loop_s *loop, int fd,
+                                         struct sw_err *err);
 
 /** rpc_transport_unix_fd() - the socket, borrowed. Return: -1 if @t is not a Unix transport. */
 int rpc_transport_unix_fd(struct transport *t);

@@ -20,6 +20,7 @@ struct sw_constraint { /* points into the expression; not NUL-terminated */
 /** sw_constraint_split() - split @expr into key, operator and value.
  * Return: 0; SW_E_INVALID "constraint expected one operator from ==, !=", "key 'x' is invalid" or
  * "value 'x' is invalid". */
-int sw_constraint_split(const char *expr, struct sw_constraint *out, struct sw_err *err);
+[[nodiscard]] int sw_constraint_split(const char *expr, struct sw_constraint *out,
+                                      struct sw_err *err);
 
 #endif

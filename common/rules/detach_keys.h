@@ -28,7 +28,8 @@ struct sw_detach_keys {
  *
  * Return: 0; SW_E_INVALID with the message of Docker's client.
  */
-int sw_detach_keys_parse(struct sw_detach_keys *k, const char *text, struct sw_err *err);
+[[nodiscard]] int sw_detach_keys_parse(struct sw_detach_keys *k, const char *text,
+                                       struct sw_err *err);
 /**
  * sw_detach_keys_filter() - append the @len typed bytes at @p to @out, except for the sequence
  *

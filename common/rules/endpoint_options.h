@@ -36,6 +36,6 @@ bool sw_link_sysctl_next(const char **list, struct sw_link_sysctl *out);
 /** sw_endpoint_option_check() - check one driver option. As in Docker, a key that does not begin
  * with "com.docker.network." is legal and has no effect.
  * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED for another key with that prefix. */
-int sw_endpoint_option_check(const char *key, const char *value, struct sw_err *err);
+[[nodiscard]] int sw_endpoint_option_check(const char *key, const char *value, struct sw_err *err);
 
 #endif

@@ -12,6 +12,7 @@
 
 /** sw_floating_address_parse() - parse a unicast address that is neither loopback nor link-local.
  * Return: 0; SW_E_INVALID. */
-int sw_floating_address_parse(const char *text, struct sw_ip *out, struct sw_err *err);
+[[nodiscard]] int sw_floating_address_parse(const char *text, struct sw_ip *out,
+                                            struct sw_err *err);
 
 #endif

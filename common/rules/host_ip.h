@@ -24,11 +24,11 @@
 
 /** sw_host_ip_parse() - read @text, which may be "" or SW_HOST_IP_ALL. Return: 0; SW_E_INVALID if it
  * is no address or none that a node can have. */
-int sw_host_ip_parse(const char *text, struct sw_ip *out, struct sw_err *err);
+[[nodiscard]] int sw_host_ip_parse(const char *text, struct sw_ip *out, struct sw_err *err);
 
 /** sw_host_ip_check_ingress() - check that the routing mesh can serve @ip. Return: 0 or
  * SW_E_INVALID. */
-int sw_host_ip_check_ingress(struct sw_ip ip, struct sw_err *err);
+[[nodiscard]] int sw_host_ip_check_ingress(struct sw_ip ip, struct sw_err *err);
 
 /** sw_host_ip_of() - the address in @text; an empty one if it is invalid. */
 struct sw_ip sw_host_ip_of(const char *text);
@@ -43,7 +43,7 @@ bool sw_host_ip_text_overlap(const char *a, const char *b);
 
 /** sw_host_ip_check() - check that @text is SW_HOST_IP_ALL or an address on which a port can be
  * published, with @ingress by the routing mesh. Return: 0; SW_E_INVALID. */
-int sw_host_ip_check(const char *text, bool ingress, struct sw_err *err);
+[[nodiscard]] int sw_host_ip_check(const char *text, bool ingress, struct sw_err *err);
 
 /** sw_host_ip_choose() - the address of a port, given the value of its @label (NULL if there is
  * none) and its @own address. Return: one of these two, or SW_HOST_IP_FALLBACK. */

@@ -25,7 +25,7 @@ struct sw_ignore; /* opaque */
  *
  * Return: 0; SW_E_INVALID "line 3: ...", without the file's name; -ENOMEM.
  */
-int sw_ignore_parse(struct sw_ignore **out, struct sw_buf *text, struct sw_err *err);
+[[nodiscard]] int sw_ignore_parse(struct sw_ignore **out, struct sw_buf *text, struct sw_err *err);
 void sw_ignore_free(struct sw_ignore *g); /* NULL is fine */
 
 /** sw_ignore_has() - true if @path ("a/b", relative to the context) is excluded. Always false if @g
@@ -36,6 +36,6 @@ bool sw_ignore_has(const struct sw_ignore *g, const char *path);
 bool sw_ignore_enters(const struct sw_ignore *g, const char *path);
 /** sw_ignore_lines() - append the normalized patterns ("a/b", "!a/b/c"), for a peer that does the
  * matching itself. Return: 0; -ENOMEM. */
-int sw_ignore_lines(const struct sw_ignore *g, struct sw_strs *out);
+[[nodiscard]] int sw_ignore_lines(const struct sw_ignore *g, struct sw_strs *out);
 
 #endif

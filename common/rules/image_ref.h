@@ -29,7 +29,7 @@ struct sw_image_ref {    /* the full name is domain "/" library path */
  *
  * Return: 0; SW_E_INVALID with Docker's message ("invalid reference format", ...).
  */
-int sw_image_ref_split(char *s, struct sw_image_ref *out, struct sw_err *err);
+[[nodiscard]] int sw_image_ref_split(char *s, struct sw_image_ref *out, struct sw_err *err);
 bool sw_image_tag_is_valid(const char *tag);
 /** sw_image_name_familiar() - skip "docker.io/" and "library/" in a full name or reference, unless
  * the rest would name another image ("docker.io/a.b/c"). Return: a pointer into @name. */

@@ -16,23 +16,24 @@
 #define SW_MOUNTS_MAX       1024            /* of a container; checking them takes quadratic time */
 
 /** sw_limit_cpus() - @nano is in billionths of a CPU; 0 means unset. */
-int sw_limit_cpus(int64_t nano, struct sw_err *err);
-int sw_limit_memory(int64_t bytes, struct sw_err *err); /* 0 means unset */
-int sw_limit_pids(int64_t pids, struct sw_err *err);
+[[nodiscard]] int sw_limit_cpus(int64_t nano, struct sw_err *err);
+[[nodiscard]] int sw_limit_memory(int64_t bytes, struct sw_err *err); /* 0 means unset */
+[[nodiscard]] int sw_limit_pids(int64_t pids, struct sw_err *err);
 /** sw_limit_duration() - limit a duration to 100 years, so that a timestamp plus two durations fits
  * in 64 bits. The message starts with @what. */
-int sw_limit_duration(int64_t ns, const char *what, struct sw_err *err);
+[[nodiscard]] int sw_limit_duration(int64_t ns, const char *what, struct sw_err *err);
 /** sw_limit_health() - check a duration of a health check; 0 means unset. @name is the field, such
  * as "Interval". */
-int sw_limit_health(int64_t ns, const char *name, struct sw_err *err);
+[[nodiscard]] int sw_limit_health(int64_t ns, const char *name, struct sw_err *err);
 /** sw_limit_replicas() - every replica takes memory on every manager, even if it is never
  * scheduled. */
-int sw_limit_replicas(uint64_t n, struct sw_err *err);
-int sw_limit_concurrent(uint64_t n, struct sw_err *err); /* a job's MaxConcurrent */
-int sw_limit_ratio(double failures, struct sw_err *err); /* an update's MaxFailureRatio */
+[[nodiscard]] int sw_limit_replicas(uint64_t n, struct sw_err *err);
+[[nodiscard]] int sw_limit_concurrent(uint64_t n, struct sw_err *err); /* a job's MaxConcurrent */
+[[nodiscard]] int sw_limit_ratio(double failures,
+                                 struct sw_err *err); /* an update's MaxFailureRatio */
 /** sw_limit_port() - @published may be 0, which selects any free port. */
-int sw_limit_port(uint32_t published, uint32_t target, struct sw_err *err);
-int sw_limit_secret(size_t bytes, struct sw_err *err);
-int sw_limit_config(size_t bytes, struct sw_err *err);
+[[nodiscard]] int sw_limit_port(uint32_t published, uint32_t target, struct sw_err *err);
+[[nodiscard]] int sw_limit_secret(size_t bytes, struct sw_err *err);
+[[nodiscard]] int sw_limit_config(size_t bytes, struct sw_err *err);
 
 #endif

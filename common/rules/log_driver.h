@@ -24,8 +24,8 @@ struct sw_log_option { /* borrowed */
  * "none" and the drivers that write a local file. */
 bool sw_log_driver_sends(const char *driver);
 /** sw_log_driver_check() - validate a driver and its options. Return: 0; SW_E_INVALID. */
-int sw_log_driver_check(const char *driver, const struct sw_log_option *o, size_t n,
-                        struct sw_err *err);
+[[nodiscard]] int sw_log_driver_check(const char *driver, const struct sw_log_option *o, size_t n,
+                                      struct sw_err *err);
 
 #define SW_LOG_HOST_MAX 256
 
@@ -36,8 +36,8 @@ struct sw_log_address {
 };
 /** sw_log_address() - the destination of a forwarding driver: its option "<driver>-address", or the
  * default. Return: 0; SW_E_INVALID. */
-int sw_log_address(const char *driver, const struct sw_log_option *o, size_t n,
-                   struct sw_log_address *out, struct sw_err *err);
+[[nodiscard]] int sw_log_address(const char *driver, const struct sw_log_option *o, size_t n,
+                                 struct sw_log_address *out, struct sw_err *err);
 
 /** sw_log_option() - the value of option @key, or "" if it is absent. */
 const char *sw_log_option(const struct sw_log_option *o, size_t n, const char *key);
@@ -46,6 +46,6 @@ const char *sw_log_option(const struct sw_log_option *o, size_t n, const char *k
 bool sw_log_true(const char *text, bool *out);
 /** sw_log_facility() - the number of a syslog facility: "daemon", "3" and "" all give 3. Return: -1
  * if it is unknown. */
-int sw_log_facility(const char *name);
+[[nodiscard]] int sw_log_facility(const char *name);
 
 #endif

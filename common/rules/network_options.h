@@ -9,7 +9,7 @@
 /** sw_network_option_check() - check one option of a bridge, macvlan or ipvlan network. A value
  * that is empty, or that describes what swarmd does anyway, is accepted.
  * Return: 0; SW_E_UNSUPPORTED, naming the option. */
-int sw_network_option_check(const char *driver, const char *key, const char *value,
-                            struct sw_err *err);
+[[nodiscard]] int sw_network_option_check(const char *driver, const char *key, const char *value,
+                                          struct sw_err *err);
 
 #endif

@@ -68,7 +68,7 @@ struct sw_route {
  *
  * Return: 0; SW_E_INVALID.
  */
-int sw_route_parse(const char *text, struct sw_route *out, struct sw_err *err);
+[[nodiscard]] int sw_route_parse(const char *text, struct sw_route *out, struct sw_err *err);
 
 /** sw_route_restricts_access() - true if @text, which need not be valid, has the option auth or allow in
  * any case, also within quotes or after another separator than a comma. */

@@ -7,6 +7,6 @@
 
 /** sw_signal() - convert "SIGTERM", "term" or "15" to a signal number. Return: 0 if it is
  * unknown. */
-int sw_signal(const char *name);
+[[nodiscard]] int sw_signal(const char *name);
 
 #endif

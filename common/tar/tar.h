@@ -67,9 +67,9 @@ struct tar_reader {
 
 /** tar_push() - process more input. Return: 0; SW_E_PROTOCOL for invalid data; a callback's
  * error. */
-int tar_push(struct tar_reader *r, const char *data, size_t n, struct sw_err *err);
+[[nodiscard]] int tar_push(struct tar_reader *r, const char *data, size_t n, struct sw_err *err);
 /** tar_close() - signal the end of input. Return: 0; SW_E_PROTOCOL if it ends inside an entry. */
-int tar_close(struct tar_reader *r, struct sw_err *err);
+[[nodiscard]] int tar_close(struct tar_reader *r, struct sw_err *err);
 void tar_fini(struct tar_reader *r);
 
 #endif

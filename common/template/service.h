@@ -36,8 +36,9 @@ struct sw_template_result {
  *
  * Return: 0; SW_E_INVALID, with a message that quotes at most one action; -ENOMEM.
  */
-int sw_template_fill(struct sw_tmpl_value source, const struct sw_template *t, size_t max_bytes,
-                     struct sw_template_result *out, struct sw_err *err);
+[[nodiscard]] int sw_template_fill(struct sw_tmpl_value source, const struct sw_template *t,
+                                   size_t max_bytes, struct sw_template_result *out,
+                                   struct sw_err *err);
 /** sw_template_result_fini() - wipe and free the memory of @r. */
 void sw_template_result_fini(struct sw_template_result *r);
 
@@ -50,12 +51,13 @@ void sw_template_result_fini(struct sw_template_result *r);
  * Return: 0; SW_TEMPLATE_UNKNOWN if the result depends on an unknown value, with @out unchanged;
  * SW_E_INVALID; -ENOMEM.
  */
-int sw_template_expand(const char *text, const struct sw_template *t, char **out,
-                       struct sw_err *err);
+[[nodiscard]] int sw_template_expand(const char *text, const struct sw_template *t, char **out,
+                                     struct sw_err *err);
 
 /** sw_template_check() - like sw_template_expand(), but discard the result. 
  * Return: 0; SW_E_INVALID; -ENOMEM. */
-int sw_template_check(const char *text, const struct sw_template *t, struct sw_err *err);
+[[nodiscard]] int sw_template_check(const char *text, const struct sw_template *t,
+                                    struct sw_err *err);
 
 /** sw_template_has_secret() - whether the value of @variable, "NAME=value", calls "secret" in any
  * branch. It is false if NAME is empty or has a template or a slash. */
@@ -63,8 +65,8 @@ bool sw_template_has_secret(const char *variable);
 
 /** sw_template_fill_variable() - like sw_template_fill(), for the value of a @variable for which
  * sw_template_has_secret() is true. @t->call is used only for "secret". */
-int sw_template_fill_variable(const char *variable, const struct sw_template *t,
-                              struct sw_template_result *out, struct sw_err *err);
+[[nodiscard]] int sw_template_fill_variable(const char *variable, const struct sw_template *t,
+                                            struct sw_template_result *out, struct sw_err *err);
 
 /** sw_template_calls_secret() - whether @text has an action that begins with "secret" and a name.
  * Where nothing expands that, the text itself would become the password. */
@@ -73,6 +75,7 @@ bool sw_template_calls_secret(struct sw_tmpl_value text);
 
 /** sw_template_check_driver() - refuse @content that calls "secret" if @driver is "".
  * Return: 0; SW_E_INVALID, with a message that quotes none of it. */
-int sw_template_check_driver(const char *driver, struct sw_tmpl_value content, struct sw_err *err);
+[[nodiscard]] int sw_template_check_driver(const char *driver, struct sw_tmpl_value content,
+                                           struct sw_err *err);
 
 #endif

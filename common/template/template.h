@@ -37,9 +37,9 @@ struct sw_tmpl {
  *
  * Return: 0; SW_E_INVALID; -ENOMEM.
  */
-int sw_tmpl_parse(struct sw_tmpl *out, struct sw_tmpl_value source,
-                  const struct sw_tmpl_syntax *syntax, struct sw_tmpl_arena *arena,
-                  struct sw_err *err);
+[[nodiscard]] int sw_tmpl_parse(struct sw_tmpl *out, struct sw_tmpl_value source,
+                                const struct sw_tmpl_syntax *syntax, struct sw_tmpl_arena *arena,
+                                struct sw_err *err);
 
 struct sw_tmpl_options {
     /* A step is one node of the template, or 64 bytes or one item that a function handles. */
@@ -67,8 +67,8 @@ struct sw_tmpl_options {
  *
  * Return: 0; SW_E_INVALID, also if a limit was exceeded; -ENOMEM.
  */
-int sw_tmpl_exec(const struct sw_tmpl *t, struct sw_tmpl_value dot,
-                 const struct sw_tmpl_options *options, struct sw_tmpl_arena *arena,
-                 struct sw_tmpl_value *out, struct sw_err *err);
+[[nodiscard]] int sw_tmpl_exec(const struct sw_tmpl *t, struct sw_tmpl_value dot,
+                               const struct sw_tmpl_options *options, struct sw_tmpl_arena *arena,
+                               struct sw_tmpl_value *out, struct sw_err *err);
 
 #endif

@@ -41,7 +41,7 @@ struct sw_tmpl_node {
 /** sw_tmpl_position() - the line (from 1) and column (in bytes, from 0) of the offset @at. */
 void sw_tmpl_position(struct sw_tmpl_value source, size_t at, unsigned *line, unsigned *column);
 /** sw_tmpl_short_error() - set @err for sw_tmpl_syntax.short_errors. Return: SW_E_INVALID. */
-int sw_tmpl_short_error(unsigned line, const char *reason, struct sw_err *err);
+[[nodiscard]] int sw_tmpl_short_error(unsigned line, const char *reason, struct sw_err *err);
 
 struct sw_tmpl_call {
     const struct sw_tmpl_options *options;

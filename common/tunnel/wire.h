@@ -14,7 +14,7 @@ void tunnel_add_header(size_t *n, Swarm__V1__TunnelHeader ***headers, const char
                        const char *value);
 /** tunnel_send_data() - send @data as raw messages; nothing if @len is 0. Return: as
  * sw_rpc_stream_send(). */
-int tunnel_send_data(struct sw_rpc_stream *stream, const void *data, size_t len,
-                     struct sw_err *err);
+[[nodiscard]] int tunnel_send_data(struct sw_rpc_stream *stream, const void *data, size_t len,
+                                   struct sw_err *err);
 
 #endif

@@ -41,7 +41,8 @@ SW_DEFINE_CLEANUP(sw_yaml_free, struct sw_yaml *);
 /** sw_yaml_next() - read the next document. Do not call it again after an error or the end.
  * @root: borrowed until the next call; an empty document is an empty plain scalar
  * Return: 0; SW_YAML_END; SW_E_INVALID, with a message that does not name the line; -ENOMEM. */
-int sw_yaml_next(struct sw_yaml *y, const struct sw_yaml_node **root, struct sw_err *err);
+[[nodiscard]] int sw_yaml_next(struct sw_yaml *y, const struct sw_yaml_node **root,
+                               struct sw_err *err);
 /** sw_yaml_error_line() - the line, from 1, of the error that sw_yaml_next() returned. */
 unsigned sw_yaml_error_line(const struct sw_yaml *y);
 

@@ -97,7 +97,8 @@ struct api_options {
 
 /** api_read_swarm() - apply the "Spec" of POST /swarm/init to @spec.
  * Return: 0; SW_E_INVALID or SW_E_UNSUPPORTED, naming the member; -ENOMEM. */
-int api_read_swarm(Swarm__V1__ClusterSpec *spec, const char *json, struct sw_err *err);
+[[nodiscard]] int api_read_swarm(Swarm__V1__ClusterSpec *spec, const char *json,
+                                 struct sw_err *err);
 
 struct api *api_new(const struct api_options *o);
 void api_free(struct api *a);
@@ -123,6 +124,6 @@ void api_on_read_only_stream(struct sw_rpc_stream *stream, struct api *a);
  * with full access. Its handler may run again. */
 void api_serve_overview(struct api *a, struct http_request *req);
 /** api_add_routes() - @router keeps pointers into @a. */
-int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err);
+[[nodiscard]] int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err);
 
 #endif

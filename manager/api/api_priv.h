@@ -98,10 +98,11 @@ struct view_object *api_find(struct api *a, struct http_request *req, enum view_
  * case is ignored, and a node that was given a name is still found by its hostname. Of several nodes
  * with that hostname, the only one that is not down is meant. @out: borrowed from @v.
  * Return: as view_find(). */
-int api_find_node(const struct view *v, const char *what, bool loosely, struct view_object **out,
-                  struct sw_err *err);
+[[nodiscard]] int api_find_node(const struct view *v, const char *what, bool loosely,
+                                struct view_object **out, struct sw_err *err);
 /** api_version_of() - the query's version. Return: 0; SW_E_INVALID "invalid node version ''...". */
-int api_version_of(struct http_request *req, const char *kind, uint64_t *out, struct sw_err *err);
+[[nodiscard]] int api_version_of(struct http_request *req, const char *kind, uint64_t *out,
+                                 struct sw_err *err);
 
 /* ---- encoders (object_codec.c, node_object.c) ------------------------------------------------ */
 
@@ -140,8 +141,8 @@ json_t *api_tls_json(const struct view *v, const Swarm__V1__Node *n);
 json_t *api_network_json(const struct view_object *o);
 /** api_read_network() - decode the @body of /networks/create, and append to @warnings what is ignored.
  * @out: returned, pb_free(). Return: as codec_read_request(). */
-int api_read_network(const json_t *body, Swarm__V1__NetworkSpec **out, struct sw_strs *warnings,
-                     struct sw_err *err);
+[[nodiscard]] int api_read_network(const json_t *body, Swarm__V1__NetworkSpec **out,
+                                   struct sw_strs *warnings, struct sw_err *err);
 
 /* ---- logs (logs.c) --------------------------------------------------------------------------- */
 
@@ -174,8 +175,8 @@ extern const struct http_route api_address_routes[], api_alert_routes[], api_bac
     api_volume_move_routes[], api_volume_restore_routes[], api_volume_routes[];
 /** api_add_get_route() - add the one route GET @pattern to @router. The whole pattern is compared, so
  * /services/{id} does not also add a route such as /services/summary. Return: as http_router_add(). */
-int api_add_get_route(struct api *a, struct http_router *router, const char *pattern,
-                      struct sw_err *err);
+[[nodiscard]] int api_add_get_route(struct api *a, struct http_router *router, const char *pattern,
+                                    struct sw_err *err);
 
 /* The handlers that are not in the file of their table. */
 http_handler api_on_backup_new_key, api_on_backup_setup, api_on_node_df, api_on_node_diagnose,

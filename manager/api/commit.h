@@ -20,6 +20,7 @@ struct api_change {
 void api_commit(struct api *a, struct http_request *req, const char *const *members,
                 int (*make)(const struct api_change *c, struct sw_err *err));
 /** api_read_strings() - append the array @name of @body, if there is one. Return: 0; SW_E_INVALID. */
-int api_read_strings(const json_t *body, const char *name, struct sw_strs *out, struct sw_err *err);
+[[nodiscard]] int api_read_strings(const json_t *body, const char *name, struct sw_strs *out,
+                                   struct sw_err *err);
 
 #endif

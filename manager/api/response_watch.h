@@ -9,7 +9,8 @@
 struct api;
 
 /** response_watch_add_route() - add the route to @router, which keeps a pointer to @a. Return: as http_router_add(). */
-int response_watch_add_route(struct api *a, struct http_router *router, struct sw_err *err);
+[[nodiscard]] int response_watch_add_route(struct api *a, struct http_router *router,
+                                           struct sw_err *err);
 /** response_watch_stop() - cut off all watches. */
 void response_watch_stop(struct api *a);
 

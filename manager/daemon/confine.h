@@ -11,6 +11,6 @@
  * before the first thread is created.
  *
  * Return: 0; -errno. */
-int manager_confine(struct sw_err *err);
+[[nodiscard]] int manager_confine(struct sw_err *err);
 
 #endif

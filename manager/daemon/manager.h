@@ -30,8 +30,8 @@ struct manager_options {
     void (*on_removed)(const char *run_dir);
 };
 
-int manager_new(struct manager **out, uv_loop_t *loop, const struct manager_options *o,
-                struct sw_err *err);
+[[nodiscard]] int manager_new(struct manager **out, uv_loop_t *loop,
+                              const struct manager_options *o, struct sw_err *err);
 /** manager_retire() - like manager_stop(), but a leader first transfers its leadership. A second
  * call stops without waiting for the transfer. */
 void manager_retire(struct manager *m);

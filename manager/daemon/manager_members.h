@@ -68,8 +68,9 @@ uint64_t manager_members_raft_id(const struct view *view, const Swarm__V1__Manag
 /** manager_members_verify() - ca_verify(), but for Raft from listed nodes while not @current, and
  * from those whose certificate is news. A Raft peer is refused with SW_E_FORBIDDEN if, and only if, it
  * is known that its node was removed or its key replaced. */
-int manager_members_verify(const struct view *view, const Swarm__V1__ManagerFile *file,
-                           bool current, struct sw_rpc_peer *peer, struct sw_err *err);
+[[nodiscard]] int manager_members_verify(const struct view *view,
+                                         const Swarm__V1__ManagerFile *file, bool current,
+                                         struct sw_rpc_peer *peer, struct sw_err *err);
 
 /** manager_members_is_later() - true if @peer has a valid manager's certificate from after @opened_ns,
  * the time of the state when it was opened, although @view has no trace that its node ever was a manager.
@@ -81,8 +82,10 @@ bool manager_members_is_later(const struct view *view, int64_t opened_ns,
 /** manager_members_may_admit() - check whether a manager that joins by @setup may trust @reply from
  * @peer. The reply is refused if @peer was removed, or if it has no list of managers.
  * Return: 0; SW_E_UNAVAILABLE, in which case another manager should be asked. */
-int manager_members_may_admit(const Swarm__V1__ManagerSetup *setup, const struct sw_rpc_peer *peer,
-                              const Swarm__V1__RaftJoinReply *reply, struct sw_err *err);
+[[nodiscard]] int manager_members_may_admit(const Swarm__V1__ManagerSetup *setup,
+                                            const struct sw_rpc_peer *peer,
+                                            const Swarm__V1__RaftJoinReply *reply,
+                                            struct sw_err *err);
 
 /**
  * manager_members_lost() - after --force-new-cluster, find a manager node that is not a Raft

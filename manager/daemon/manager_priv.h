@@ -166,7 +166,8 @@ void *manager_volume_restores_new(void *manager, struct leader_loop *loop);
 /* manager_identity() - for the options of other modules; @arg is the manager. */
 struct sw_identity *manager_identity(void *arg);
 /* manager_read_barrier() - consensus_read_barrier(); @arg is the manager. */
-int manager_read_barrier(void *arg, consensus_done_cb *done, void *done_arg, struct sw_err *err);
+[[nodiscard]] int manager_read_barrier(void *arg, consensus_done_cb *done, void *done_arg,
+                                       struct sw_err *err);
 
 /* manager_loops.c */
 /* manager_loops_new() - create m->runner and all loops. */
@@ -175,7 +176,7 @@ void manager_loops_new(struct manager *m);
 /* manager_force_new_cluster.c */
 /* manager_force_new_cluster() - make this manager the only Raft member. Call it before Raft is
  * opened. */
-int manager_force_new_cluster(struct manager *m, struct sw_err *err);
+[[nodiscard]] int manager_force_new_cluster(struct manager *m, struct sw_err *err);
 /* manager_drop_others() - called on becoming the leader: after --force-new-cluster or a restore,
  * commit Cluster.restored_ns, start the leader's loops, and remove the lost managers' nodes. */
 void manager_drop_others(struct manager *m);
@@ -237,11 +238,13 @@ void manager_on_index(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len,
 
 /* manager_restore.c */
 /* manager_restore() - carry out a setup in mode RESTORE. m->file must be newly created. */
-int manager_restore(struct manager *m, struct sw_err *err);
+[[nodiscard]] int manager_restore(struct manager *m, struct sw_err *err);
 
 /* manager_file.c */
-int manager_file_load(const char *dir, Swarm__V1__ManagerFile **out, struct sw_err *err);
-int manager_file_save(const char *dir, const Swarm__V1__ManagerFile *f, struct sw_err *err);
+[[nodiscard]] int manager_file_load(const char *dir, Swarm__V1__ManagerFile **out,
+                                    struct sw_err *err);
+[[nodiscard]] int manager_file_save(const char *dir, const Swarm__V1__ManagerFile *f,
+                                    struct sw_err *err);
 
 /* migration_loop.c */
 /* manager_migration_new() - the runner of the migration's loop; release it with runner_free(). */
@@ -256,41 +259,44 @@ void *observed_loop_new(void *manager, struct leader_loop *loop);
 /* manager_keys.c */
 /* manager_keys_make() - generate the keys for a new log in m->file. @lock is the unlock key, or
  * NULL for no autolock. */
-int manager_keys_make(struct manager *m, const Swarm__V1__UnlockKey *lock, struct sw_err *err);
+[[nodiscard]] int manager_keys_make(struct manager *m, const Swarm__V1__UnlockKey *lock,
+                                    struct sw_err *err);
 /* manager_keys_take() - store in m->file a copy of @ring, such as that from manager_keys_hand_out(). */
-int manager_keys_take(struct manager *m, const Swarm__V1__Keyring *ring, struct sw_err *err);
-int manager_keys_hand_out(void *arg, Swarm__V1__RaftJoinReply *reply);
+[[nodiscard]] int manager_keys_take(struct manager *m, const Swarm__V1__Keyring *ring,
+                                    struct sw_err *err);
+[[nodiscard]] int manager_keys_hand_out(void *arg, Swarm__V1__RaftJoinReply *reply);
 /* manager_keys_start() - call this before Raft is opened and before any of the functions below. A
  * second call does nothing. */
-int manager_keys_start(struct manager *m, struct sw_err *err);
+[[nodiscard]] int manager_keys_start(struct manager *m, struct sw_err *err);
 /* manager_keys_follow() - update the keyring from the store and the Raft membership. */
-int manager_keys_follow(struct manager *m, struct sw_err *err);
+[[nodiscard]] int manager_keys_follow(struct manager *m, struct sw_err *err);
 /* manager_keys_rotate() - leader only: encrypt further proposals with a new data key. */
-int manager_keys_rotate(struct manager *m, struct sw_err *err);
+[[nodiscard]] int manager_keys_rotate(struct manager *m, struct sw_err *err);
 /* manager_keys_update() - do any pending work on the keys. @arg is the manager. */
 void manager_keys_update(void *arg);
 void manager_keys_update_soon(struct manager *m, uint64_t ms);
 void manager_keys_cluster_changed(struct manager *m);
 /* For raft_peers_options. */
 const ProtobufCMessage *manager_keys_preface(void *arg, uint64_t member, uint64_t *edition);
-int manager_keys_on_preface(void *arg, const uint8_t *bytes, size_t len, struct sw_err *err);
+[[nodiscard]] int manager_keys_on_preface(void *arg, const uint8_t *bytes, size_t len,
+                                          struct sw_err *err);
 
 /* manager_autolock.c */
 /* manager_autolock_open() - read the keys from disk, unless they are already loaded. @key is the
  * unlock key, or NULL.
  * Return: 0; the errors of manager_file_load() and vault_get(). */
-int manager_autolock_open(struct manager *m, const uint8_t *key, struct sw_err *err);
+[[nodiscard]] int manager_autolock_open(struct manager *m, const uint8_t *key, struct sw_err *err);
 /* manager_autolock_first() - manager_keys_make() for init --autolock. A new cluster has nothing to
  * lose, so it is locked before the key has been shown, and no key is ever written to disk
  * unencrypted. */
-int manager_autolock_first(struct manager *m, struct sw_err *err);
+[[nodiscard]] int manager_autolock_first(struct manager *m, struct sw_err *err);
 void manager_autolock_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *st);
 void manager_on_unlock(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 /* For api_options and struct control. */
 enum api_lock manager_autolock_state(void *arg);
-int manager_autolock_fetch(void *arg, bool in_force, char out[SW_UNLOCK_KEY_CHARS + 1],
-                           struct sw_err *err);
-int manager_autolock_prepare(void *arg, uint64_t *generation, struct sw_err *err);
+[[nodiscard]] int manager_autolock_fetch(void *arg, bool in_force,
+                                         char out[SW_UNLOCK_KEY_CHARS + 1], struct sw_err *err);
+[[nodiscard]] int manager_autolock_prepare(void *arg, uint64_t *generation, struct sw_err *err);
 
 /* manager_status.c */
 bool manager_votes(const struct manager *m);
@@ -313,11 +319,11 @@ void manager_excluded_on_revoked(void *arg, const char *address);
 /* manager_excluded_check_peer() - @peer connects. The manager stops soon if that shows it outdated. */
 void manager_excluded_check_peer(struct manager *m, const struct sw_rpc_peer *peer);
 /* manager_excluded_check_file() - may m->setup open the state? Return: 0; SW_E_FORBIDDEN; -errno. */
-int manager_excluded_check_file(const struct manager *m, struct sw_err *err);
+[[nodiscard]] int manager_excluded_check_file(const struct manager *m, struct sw_err *err);
 
 /* manager_raft.c */
 /* Begins to load the log; a later failure goes to manager_setup_failed(). Return: 0 or an error. */
-int manager_raft_open(struct manager *m, struct sw_err *err);
+[[nodiscard]] int manager_raft_open(struct manager *m, struct sw_err *err);
 /* manager_take_over() - start the work of a leader, once in a term, when the state has been migrated. */
 void manager_take_over(struct manager *m);
 /* manager_on_discover() - the handler of METHOD_LOCAL_DISCOVER; @arg is the manager. */
@@ -369,6 +375,7 @@ void manager_set_identity(struct manager *m, struct sw_identity *id);
 void manager_cast_out(struct manager *m, const uint8_t *node_id);
 /* manager_judge_again() - cast out whoever would not get the rights now that it was let in with. */
 void manager_judge_again(struct manager *m);
-int manager_serve(struct manager *m, struct sw_err *err); /* listen for nodes and browsers */
+[[nodiscard]] int manager_serve(struct manager *m,
+                                struct sw_err *err); /* listen for nodes and browsers */
 
 #endif

@@ -17,8 +17,9 @@
  *
  * Return: 0; SW_E_PERMISSION; SW_E_NOT_FOUND if the object was removed or a chunk is missing.
  */
-int content_for(const struct view *v, uint64_t node, const Swarm__V1__ContentRequest *req,
-                Swarm__V1__ContentReply **out, struct sw_err *err);
+[[nodiscard]] int content_for(const struct view *v, uint64_t node,
+                              const Swarm__V1__ContentRequest *req, Swarm__V1__ContentReply **out,
+                              struct sw_err *err);
 /** content_registry_auth() - the registry credentials of @service; empty if it has none or is gone.
  * The caller authorizes the request. Return: release with content_free(). */
 Swarm__V1__ContentReply *content_registry_auth(const struct view *v, uint64_t service);

@@ -98,7 +98,8 @@ const Swarm__V1__NodeDescription *dispatcher_description(const struct dispatcher
 
 /** dispatcher_admit_renewal() - rate limit certificate renewals, since each is a write to the log.
  * Return: 0; SW_E_EXHAUSTED if the node asks too often. */
-int dispatcher_admit_renewal(struct dispatcher *d, const struct sw_id *node, struct sw_err *err);
+[[nodiscard]] int dispatcher_admit_renewal(struct dispatcher *d, const struct sw_id *node,
+                                           struct sw_err *err);
 
 /** dispatcher_is_connected() - true if @node has a session and has been registered in it. */
 bool dispatcher_is_connected(const struct dispatcher *d, uint64_t node);

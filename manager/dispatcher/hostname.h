@@ -12,6 +12,6 @@
  * Return: 0; -ENOMEM; SW_E_INVALID if a template cannot be expanded, in which case the node rejects
  * the task.
  */
-int hostname_of_task(const struct view_task *t, char **out, struct sw_err *err);
+[[nodiscard]] int hostname_of_task(const struct view_task *t, char **out, struct sw_err *err);
 
 #endif

@@ -51,7 +51,7 @@ struct task_stream_source {
 /** task_stream_write() - append SessionDown.assignments to @out until it has about @limit_bytes.
  * @work: increased by the units used, as in catalog_work().
  * Return: 0; -ENOMEM, after which the stream must be reset. */
-int task_stream_write(struct task_stream *ts, const struct task_stream_source *from,
-                      struct sw_buf *out, size_t limit_bytes, size_t *work);
+[[nodiscard]] int task_stream_write(struct task_stream *ts, const struct task_stream_source *from,
+                                    struct sw_buf *out, size_t limit_bytes, size_t *work);
 
 #endif

@@ -63,8 +63,8 @@ typedef void proposer_done(void *arg, uint64_t index, const struct sw_err *err);
  * Return: 0; < 0 with @err when it certainly was not and will not be applied; SW_E_INVALID if it
  * exceeds CONSENSUS_ENTRY_MAX.
  */
-int proposer_propose(struct proposer *p, const Swarm__V1__Transaction *txn, proposer_done *done,
-                     void *arg, struct sw_err *err);
+[[nodiscard]] int proposer_propose(struct proposer *p, const Swarm__V1__Transaction *txn,
+                                   proposer_done *done, void *arg, struct sw_err *err);
 /**
  * proposer_propose_all() - everything in @x, pipelined; @done once, with the first failure
  * @x: owned, also on failure; keys it used are claimed
@@ -74,7 +74,7 @@ int proposer_propose(struct proposer *p, const Swarm__V1__Transaction *txn, prop
  *
  * Return: as above; SW_E_NOT_MODIFIED when @x is empty.
  */
-int proposer_propose_all(struct proposer *p, struct txn *x, proposer_done *done, void *arg,
-                         struct sw_err *err);
+[[nodiscard]] int proposer_propose_all(struct proposer *p, struct txn *x, proposer_done *done,
+                                       void *arg, struct sw_err *err);
 
 #endif

@@ -27,15 +27,16 @@
  * the tokens.
  * Return: 0; SW_E_CORRUPT or SW_E_CRYPTO for a damaged root. On error the root is
  * unchanged. */
-int rotation_step(const struct view *v, int64_t now_ns, const struct txn_random *rnd, struct txn *x,
-                  struct sw_err *err);
+[[nodiscard]] int rotation_step(const struct view *v, int64_t now_ns, const struct txn_random *rnd,
+                                struct txn *x, struct sw_err *err);
 /** rotation_is_on() - true if a rotation was requested and has not finished. */
 bool rotation_is_on(const Swarm__V1__Cluster *c);
 /** rotation_issuer() - the digest of the root that currently issues certificates. */
 void rotation_issuer(const Swarm__V1__RootCa *ca, uint8_t digest[SW_SHA256_BYTES]);
 /** rotation_issuer_key() - the key of that root, which the caller must wipe. Return: as
  * sw_root_key_load(). */
-int rotation_issuer_key(const Swarm__V1__RootCa *ca, struct sw_root_key *out, struct sw_err *err);
+[[nodiscard]] int rotation_issuer_key(const Swarm__V1__RootCa *ca, struct sw_root_key *out,
+                                      struct sw_err *err);
 /** rotation_is_behind() - true if the node uses a certificate from another root. False if @c is
  * NULL. */
 bool rotation_is_behind(const Swarm__V1__RootCa *ca, const Swarm__V1__NodeCertificate *c);

@@ -17,7 +17,7 @@
  * within the size limit. @d may be NULL.
  * Return: 0; SW_E_INVALID if it is too large even without images, or has too many standalone
  * endpoints. */
-int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err);
+[[nodiscard]] int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err);
 /** description_hostname() - the hostname, borrowed; "" if @d is NULL. */
 const char *description_hostname(const Swarm__V1__NodeDescription *d);
 /** description_hostname_is_plain() - true if @hostname, which its node chooses, is safe in a

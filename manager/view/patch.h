@@ -26,6 +26,7 @@ size_t patch_bytes(const struct view *v, const Swarm__V1__Node *n);
  * Return: 0; SW_E_NOT_FOUND or SW_E_SEQUENCE, as view_check() would for the whole node;
  * SW_E_PROTOCOL if the result is not a valid node or is too large; -ENOMEM.
  */
-int patch_restore(const struct view *v, Swarm__V1__Transaction *txn, struct sw_err *err);
+[[nodiscard]] int patch_restore(const struct view *v, Swarm__V1__Transaction *txn,
+                                struct sw_err *err);
 
 #endif

@@ -28,7 +28,7 @@ struct sorted_position {
 
 void sorted_fini(struct sorted *s);
 /** sorted_add() - Return: 0; -ENOMEM, and the entries are unchanged. */
-int sorted_add(struct sorted *s, uint64_t key, void *value);
+[[nodiscard]] int sorted_add(struct sorted *s, uint64_t key, void *value);
 /** sorted_remove() - remove the entry with @key and @value, if there is one. */
 void sorted_remove(struct sorted *s, uint64_t key, const void *value);
 /** sorted_get() - the value of the first entry with @key, or NULL. */

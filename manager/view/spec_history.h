@@ -45,7 +45,7 @@ const Swarm__V1__SpecHistoryEntry *spec_history_origin(const Swarm__V1__Service 
 
 /** spec_history_find() - the earlier specification of @s with @number. @out: returned, pb_free().
  * Return: 0; SW_E_NOT_FOUND; SW_E_CONFLICT if that is the current one; SW_E_CORRUPT. */
-int spec_history_find(const Swarm__V1__Service *s, uint64_t number, Swarm__V1__ServiceSpec **out,
-                      struct sw_err *err);
+[[nodiscard]] int spec_history_find(const Swarm__V1__Service *s, uint64_t number,
+                                    Swarm__V1__ServiceSpec **out, struct sw_err *err);
 
 #endif

@@ -95,6 +95,6 @@ const struct view_task *txn_draft(const struct txn *x, uint64_t key);
  *
  * Return: 0; 1 when nothing is left.
  */
-int txn_take(struct txn *x, Swarm__V1__Transaction **out);
+[[nodiscard]] int txn_take(struct txn *x, Swarm__V1__Transaction **out);
 
 #endif

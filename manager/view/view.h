@@ -116,8 +116,8 @@ struct view_service *view_service_by_name(const struct view *v, const char *name
  *
  * Return: 0; SW_E_NOT_FOUND "<kind> <what> not found"; SW_E_INVALID when a prefix fits several.
  */
-int view_find(const struct view *v, enum view_kind kind, const char *what, struct view_object **out,
-              struct sw_err *err);
+[[nodiscard]] int view_find(const struct view *v, enum view_kind kind, const char *what,
+                            struct view_object **out, struct sw_err *err);
 /** view_by_prefix() - write up to @max objects whose id starts with @prefix to @out, in no
  * particular order. The time depends on @max, not on the number of objects. Return: how many. */
 size_t view_by_prefix(const struct view *v, enum view_kind kind, const char *prefix,
@@ -169,7 +169,8 @@ bool view_change_object(const Swarm__V1__Change *c, enum view_kind *kind, void *
  * Return: 0; SW_E_SEQUENCE "update out of sequence"; SW_E_CONFLICT; SW_E_NOT_FOUND; SW_E_INVALID;
  * SW_E_PRECONDITION "network x is in use by service y".
  */
-int view_check(const struct view *v, const Swarm__V1__Transaction *txn, struct sw_err *err);
+[[nodiscard]] int view_check(const struct view *v, const Swarm__V1__Transaction *txn,
+                             struct sw_err *err);
 
 /**
  * view_expand() - what follows from a transaction that view_check() accepted
@@ -190,8 +191,8 @@ void view_expand(const struct view *v, Swarm__V1__Transaction *txn);
  *
  * Return: 0 when no tasks are left; 1 when there are more; -ENOMEM, as for view_apply().
  */
-int view_detach_tasks(struct view *v, const Swarm__V1__Transaction *txn, uint64_t index,
-                      size_t max);
+[[nodiscard]] int view_detach_tasks(struct view *v, const Swarm__V1__Transaction *txn,
+                                    uint64_t index, size_t max);
 
 /**
  * view_apply() - apply a transaction that view_check() and view_expand() have seen
@@ -201,7 +202,7 @@ int view_detach_tasks(struct view *v, const Swarm__V1__Transaction *txn, uint64_
  * Sets meta.version, meta.updated_ns, and meta.created_ns of new objects.
  * Return: 0 or -ENOMEM: the view is then unusable and the process must end.
  */
-int view_apply(struct view *v, Swarm__V1__Transaction *txn, uint64_t index);
+[[nodiscard]] int view_apply(struct view *v, Swarm__V1__Transaction *txn, uint64_t index);
 
 /** view_status_is_late() - a task's status that would go back: something else was written while it
  * was under way. It is skipped when applied, alike on every manager, and harms no other change. */
@@ -209,7 +210,7 @@ bool view_status_is_late(const struct view *v, const Swarm__V1__Change *c);
 
 /** view_load() - add one object as it is (restoring a snapshot); observers are not told. Load
  * services and nodes before their tasks. @msg: owned on success. Return: 0 or -ENOMEM. */
-int view_load(struct view *v, enum view_kind kind, void *msg);
+[[nodiscard]] int view_load(struct view *v, enum view_kind kind, void *msg);
 void view_set_position(struct view *v, uint64_t index, uint64_t next_key);
 /** view_clear() - forget everything but the observers. */
 void view_clear(struct view *v);

@@ -48,12 +48,13 @@ struct view {
 };
 
 /* view_add() - insert a new object; @msg is owned when it succeeds. */
-int view_add(struct view *v, enum view_kind kind, void *msg, struct view_object **out);
+[[nodiscard]] int view_add(struct view *v, enum view_kind kind, void *msg,
+                           struct view_object **out);
 /* view_remove() - take an object out. Return: its message, for view_free_message(). */
 void *view_remove(struct view *v, struct view_object *o);
 /* view_replace() - give an object a new message, which is owned on success. A new name moves the
  * object in memory. @old: returned, for view_free_message(). Return: 0 or -ENOMEM. */
-int view_replace(struct view *v, struct view_object *o, void *msg, void **old);
+[[nodiscard]] int view_replace(struct view *v, struct view_object *o, void *msg, void **old);
 /* view_free_message() - free a message that the view has owned. NULL is legal. */
 void view_free_message(struct view *v, enum view_kind kind, void *msg);
 /* view_notify_change(), view_notify_commit() - apply.c: call the observers. */
@@ -68,7 +69,7 @@ void view_move_tasks(struct view_object *from, struct view_object *to);
 
 /* view_share_origin() - origin.c: replace the origin of @t, if it has one, by an equal one that
  * tasks share. Return: 0; -ENOMEM, and @t is unchanged. */
-int view_share_origin(struct view *v, Swarm__V1__Task *t);
+[[nodiscard]] int view_share_origin(struct view *v, Swarm__V1__Task *t);
 /* view_release_origin() - origin.c: take the shared origin, if any, out of @t. */
 void view_release_origin(struct view *v, Swarm__V1__Task *t);
 
@@ -79,30 +80,30 @@ static inline uint64_t view_revision_key(uint64_t key, uint64_t number)
 
 /* view_count_uses() - refs.c: add @delta, 1 or -1, to the counts of what @s refers to.
  * Return: 0; -ENOMEM, only when adding. */
-int view_count_uses(struct view *v, const Swarm__V1__Service *s, int delta);
+[[nodiscard]] int view_count_uses(struct view *v, const Swarm__V1__Service *s, int delta);
 /* view_check_refs() - refs.c: of one change of @txn. Return: 0; SW_E_NOT_FOUND; SW_E_PRECONDITION.
  */
-int view_check_refs(const struct view *v, const Swarm__V1__Transaction *txn,
-                    const Swarm__V1__Change *c, struct sw_err *err);
+[[nodiscard]] int view_check_refs(const struct view *v, const Swarm__V1__Transaction *txn,
+                                  const Swarm__V1__Change *c, struct sw_err *err);
 /* view_cursors_unlink() - cursor.c: call it before @o is taken out of any list. */
 void view_cursors_unlink(struct view *v, const struct view_object *o);
 /* view_cursors_reset() - cursor.c: all objects were removed or replaced. */
 void view_cursors_reset(struct view *v);
 /* view_index_node() - node_index.c: index @node by the message @n. If it was indexed before, that
  * was by node->n. Return: 0; -ENOMEM, and nothing has changed. */
-int view_index_node(struct view *v, struct view_node *node, const Swarm__V1__Node *n);
+[[nodiscard]] int view_index_node(struct view *v, struct view_node *node, const Swarm__V1__Node *n);
 /** view_unindex_node() - call it while node->n is still the message by which @node was indexed.
  */
 void view_unindex_node(struct view *v, struct view_node *node);
 void view_clear_node_index(struct view *v);
 
 /* view_index_resource() - resource/resource.c: index @o by its type and name. Return: 0; -ENOMEM. */
-int view_index_resource(struct view *v, struct view_object *o);
+[[nodiscard]] int view_index_resource(struct view *v, struct view_object *o);
 void view_unindex_resource(struct view *v, struct view_object *o);
 /* view_check_resource() - check the type and name if change @at of @txn writes a resource.
  * Return: 0; SW_E_CONFLICT; SW_E_INVALID. */
-int view_check_resource(const struct view *v, const Swarm__V1__Transaction *txn, size_t at,
-                        struct sw_err *err);
+[[nodiscard]] int view_check_resource(const struct view *v, const Swarm__V1__Transaction *txn,
+                                      size_t at, struct sw_err *err);
 
 /** view_set_change_object() - make @c carry @msg, which is owned. */
 void view_set_change_object(Swarm__V1__Change *c, enum view_kind kind, void *msg);

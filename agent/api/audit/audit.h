@@ -26,7 +26,7 @@ struct audit_options { /* all borrowed; they must outlive the last request */
 
 /** audit_new() - @out: returned; release with audit_stop() and then audit_free().
  * Return: 0; the errors of audit_log_new(). */
-int audit_new(struct audit **out, const struct audit_options *o, struct sw_err *err);
+[[nodiscard]] int audit_new(struct audit **out, const struct audit_options *o, struct sw_err *err);
 /** audit_stop() - let the loop end. No request may arrive afterwards, but open ones may finish. */
 void audit_stop(struct audit *a);
 /** audit_free() - log the unfinished requests as interrupted, and sync the log. It blocks, so call it
@@ -48,7 +48,7 @@ void audit_watch_clients(struct audit *a, struct http_router *r);
 void audit_watch_managers(struct audit *a, struct http_router *r);
 
 /** audit_read() - like audit_log_read(). Return: also SW_E_CONFLICT if no log is written. */
-int audit_read(struct audit *a, const struct audit_query *q, audit_read_done *done, void *arg,
-               struct sw_err *err);
+[[nodiscard]] int audit_read(struct audit *a, const struct audit_query *q, audit_read_done *done,
+                             void *arg, struct sw_err *err);
 
 #endif

@@ -30,8 +30,8 @@ struct uv_loop_s;
  *
  * Return: 0; -ENAMETOOLONG.
  */
-int audit_log_new(struct audit_log **out, struct uv_loop_s *loop, const char *dir,
-                  uint64_t max_bytes, struct sw_err *err);
+[[nodiscard]] int audit_log_new(struct audit_log **out, struct uv_loop_s *loop, const char *dir,
+                                uint64_t max_bytes, struct sw_err *err);
 /** audit_log_stop() - start no further job, so that the loop can end. Lines may still be added. */
 void audit_log_stop(struct audit_log *l);
 /** audit_log_free() - write and sync the remaining lines. It blocks, so call it after the loop has
@@ -47,7 +47,7 @@ void audit_log_add(struct audit_log *l, const json_t *record);
 typedef void audit_read_done(void *arg, struct sw_buf *json, const struct sw_err *err);
 /** audit_log_read() - read the lines that match @q (copied). @done: once, never inside this call.
  * Return: 0; SW_E_UNAVAILABLE if too many reads wait or the log is stopped. */
-int audit_log_read(struct audit_log *l, const struct audit_query *q, audit_read_done *done,
-                   void *arg, struct sw_err *err);
+[[nodiscard]] int audit_log_read(struct audit_log *l, const struct audit_query *q,
+                                 audit_read_done *done, void *arg, struct sw_err *err);
 
 #endif

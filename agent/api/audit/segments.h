@@ -27,17 +27,17 @@ struct audit_query {
 
 /** audit_segments_open() - open audit.log, unless @s->fd is that file already. The directory and
  * the file are created if necessary. Return: 0; -errno. */
-int audit_segments_open(struct audit_segments *s, struct sw_err *err);
+[[nodiscard]] int audit_segments_open(struct audit_segments *s, struct sw_err *err);
 /**
  * audit_segments_append() - write whole lines, and rotate the files when audit.log is full
  * @written: set to the number of bytes of @lines that were written, also on failure
  *
  * Return: 0; -errno.
  */
-int audit_segments_append(struct audit_segments *s, const struct sw_buf *lines, size_t *written,
-                          struct sw_err *err);
+[[nodiscard]] int audit_segments_append(struct audit_segments *s, const struct sw_buf *lines,
+                                        size_t *written, struct sw_err *err);
 /** audit_segments_sync() - wait until the lines are on the disk. Return: 0; -errno. */
-int audit_segments_sync(struct audit_segments *s, struct sw_err *err);
+[[nodiscard]] int audit_segments_sync(struct audit_segments *s, struct sw_err *err);
 /**
  * audit_segments_read() - append a JSON array of the newest lines that match @q to @out, newest first
  *
@@ -45,7 +45,7 @@ int audit_segments_sync(struct audit_segments *s, struct sw_err *err);
  *
  * Return: 0; -errno.
  */
-int audit_segments_read(const struct audit_segments *s, const struct audit_query *q,
-                        struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int audit_segments_read(const struct audit_segments *s, const struct audit_query *q,
+                                      struct sw_buf *out, struct sw_err *err);
 
 #endif

@@ -33,8 +33,8 @@ struct archive_export_options { /* borrowed until ended() */
 
 /** archive_export_start() - run the command, and answer @req with its archive. After a failure the response lacks
  * the end-of-archive marker. Return: 0, and @out is valid until ended(); < 0 without an answer. */
-int archive_export_start(struct archive_export **out, struct http_request *req,
-                         const struct archive_export_options *o, struct sw_err *err);
+[[nodiscard]] int archive_export_start(struct archive_export **out, struct http_request *req,
+                                       const struct archive_export_options *o, struct sw_err *err);
 /** archive_export_cancel() - kill the command and cut the response off, without ended(). @x may be NULL. */
 void archive_export_cancel(struct archive_export *x);
 

@@ -9,7 +9,8 @@ struct node_backup; /* opaque */
 
 /** node_backup_new() - add the routes to @a->task_router. @a is borrowed. @out: returned; release with
  * node_backup_free() when the loop has ended. Return: 0; -ENOMEM. */
-int node_backup_new(struct node_backup **out, const struct agent_api *a, struct sw_err *err);
+[[nodiscard]] int node_backup_new(struct node_backup **out, const struct agent_api *a,
+                                  struct sw_err *err);
 void node_backup_free(struct node_backup *b);
 
 /** node_backup_start() - after adoption, run the "after" commands that an earlier swarmd still owed. */

@@ -31,6 +31,6 @@ void bind_root_add_user(struct bind_root *r, int pid, const char *target);
 /** bind_root_resolve() - the path without links. Blocks. @out: returned; release with sw_free().
  * Return: 0; -errno; SW_E_PRECONDITION if a link leads to a path of the system, to the state directory, or to
  * a directory that none of the users has mounted. syscalls: openat2 */
-int bind_root_resolve(const struct bind_root *r, char **out, struct sw_err *err);
+[[nodiscard]] int bind_root_resolve(const struct bind_root *r, char **out, struct sw_err *err);
 
 #endif

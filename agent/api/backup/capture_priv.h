@@ -65,7 +65,7 @@ struct capture {
 struct capture *capture_new(struct node_backup *b);
 void capture_free(struct capture *c);
 /** capture_find_sources() - look up @c->names. Return: as sources_add(). */
-int capture_find_sources(struct capture *c, struct sw_err *err);
+[[nodiscard]] int capture_find_sources(struct capture *c, struct sw_err *err);
 /** capture_start(), capture_confirm() - go on, with the progress and the result to the stream @c->req. */
 void capture_start(struct capture *c);
 void capture_confirm(struct capture *c);

@@ -20,7 +20,7 @@ void hooks_run_before(struct node_backup *b, const struct sw_strs *names, hooks_
 
 /** hooks_check_none_skipped() - in the callback of hooks_run_before(). Return: 0; SW_E_PRECONDITION if a command
  * has run nowhere, because its container should be running and is not. */
-int hooks_check_none_skipped(const struct node_backup *b, struct sw_err *err);
+[[nodiscard]] int hooks_check_none_skipped(const struct node_backup *b, struct sw_err *err);
 
 /** hooks_run_after() - kill a running "before" command, and run all "after" commands that are due. It may be
  * called again. @done replaces any earlier callback; if it is NULL, a failure is logged. */

@@ -14,10 +14,10 @@
  * Return: 0; SW_E_CONFLICT if @to is not empty, has a symbolic link in any component or has no room, or if the
  * copy fails; the errors of sw_run(); -errno.
  */
-int install_files(const char *from, const char *to, struct sw_err *err);
+[[nodiscard]] int install_files(const char *from, const char *to, struct sw_err *err);
 
 /** install_exclude() - delete the directory at the relative @path in @from, if there is one that no symbolic link
  * leads to. Blocks. Return: 0; SW_E_INVALID if @path is not clean; -errno. */
-int install_exclude(const char *from, const char *path, struct sw_err *err);
+[[nodiscard]] int install_exclude(const char *from, const char *path, struct sw_err *err);
 
 #endif

@@ -20,7 +20,7 @@ bool backup_mount_plan(const struct agent_api *a, const struct writers *all, con
 
 /** backup_mount_source() - the directory of the folder @name, for a capture. @path: returned; release with
  * sw_free(). Return: 0; SW_E_NOT_FOUND; SW_E_PRECONDITION if it cannot be saved. */
-int backup_mount_source(const struct agent_api *a, const struct writers *all, const char *name,
-                        char **path, struct sw_err *err);
+[[nodiscard]] int backup_mount_source(const struct agent_api *a, const struct writers *all,
+                                      const char *name, char **path, struct sw_err *err);
 
 #endif

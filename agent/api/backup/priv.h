@@ -31,8 +31,8 @@ bool backup_check_policy(const struct node_backup *b, struct http_request *req);
 
 /** backup_read_body() - decode the body of @req. @out: returned, release with pb_free().
  * Return: 0; SW_E_INVALID. */
-int backup_read_body(const struct http_request *req, const struct codec *c, void *out,
-                     struct sw_err *err);
+[[nodiscard]] int backup_read_body(const struct http_request *req, const struct codec *c, void *out,
+                                   struct sw_err *err);
 
 /* node_files.c */
 http_handler backup_on_node_files, backup_on_add_hook;
@@ -61,8 +61,9 @@ struct capture_directory {
 };
 /** backup_capture_directory() - where to read the volume @name. The call counts as a use of the capture.
  * Return: 0; SW_E_NOT_FOUND, with the reason. */
-int backup_capture_directory(struct node_backup *b, const char *capture_id, const char *name,
-                             struct capture_directory *out, struct sw_err *err);
+[[nodiscard]] int backup_capture_directory(struct node_backup *b, const char *capture_id,
+                                           const char *name, struct capture_directory *out,
+                                           struct sw_err *err);
 /** backup_capture_reader_gone() - the client has closed a transfer early. That ends the capture if it has paused containers. */
 void backup_capture_reader_gone(struct node_backup *b, const char *capture_id);
 

@@ -25,6 +25,7 @@ uint64_t room_usable_bytes(const char *path);
 
 /** room_check_transfer() - while the files of the volume @name arrive. Return: 0; SW_E_CONFLICT if their disk is
  * almost full. */
-int room_check_transfer(const struct node_backup *b, const char *name, struct sw_err *err);
+[[nodiscard]] int room_check_transfer(const struct node_backup *b, const char *name,
+                                      struct sw_err *err);
 
 #endif

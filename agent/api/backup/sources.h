@@ -39,8 +39,8 @@ struct sources *sources_ref(struct sources *s);
 void sources_unref(struct sources *s);
 
 /** sources_add() - add the volume or mount @name. Return: 0; SW_E_NOT_FOUND; SW_E_PRECONDITION; SW_E_CONFLICT. */
-int sources_add(struct sources *s, const struct agent_api *a, const struct writers *all,
-                const char *name, struct sw_err *err);
+[[nodiscard]] int sources_add(struct sources *s, const struct agent_api *a,
+                              const struct writers *all, const char *name, struct sw_err *err);
 
 /** sources_choose() - examine the file systems, and choose the ways for the sizes in @s->ways. Blocks. */
 void sources_choose(struct sources *s);

@@ -27,10 +27,10 @@ struct tar_filter *tar_filter_new(const char *prefix, struct tar_root root);
 void tar_filter_free(struct tar_filter *f);
 
 /** tar_filter_feed() - append to @out what follows from the next @len bytes. Return: 0; SW_E_INVALID. */
-int tar_filter_feed(struct tar_filter *f, const uint8_t *p, size_t len, struct sw_buf *out,
-                    struct sw_err *err);
+[[nodiscard]] int tar_filter_feed(struct tar_filter *f, const uint8_t *p, size_t len,
+                                  struct sw_buf *out, struct sw_err *err);
 /** tar_filter_finish() - append the marker. Return: 0; SW_E_INVALID if the archive is empty or incomplete. */
-int tar_filter_finish(struct tar_filter *f, struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int tar_filter_finish(struct tar_filter *f, struct sw_buf *out, struct sw_err *err);
 
 /* Regular files of an archive: the first ones, and the newest of the others. */
 struct tar_sample {

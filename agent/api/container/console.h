@@ -43,6 +43,7 @@ void console_drained(struct console *c);
 void console_end(struct console *c);
 
 /** console_parse_keys() - sw_detach_keys_parse() with dockerd's error message. */
-int console_parse_keys(struct sw_detach_keys *k, const char *text, struct sw_err *err);
+[[nodiscard]] int console_parse_keys(struct sw_detach_keys *k, const char *text,
+                                     struct sw_err *err);
 
 #endif

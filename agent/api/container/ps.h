@@ -27,7 +27,7 @@ struct ps_format {
  *
  * Return: 0; SW_E_INVALID, naming the unknown option or column.
  */
-int ps_parse(struct ps_format *out, const char *args, struct sw_err *err);
+[[nodiscard]] int ps_parse(struct ps_format *out, const char *args, struct sw_err *err);
 
 /** ps_titles() - Return: new array. */
 json_t *ps_titles(const struct ps_format *f);

@@ -20,11 +20,12 @@
  * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED, naming the field; SW_E_NOT_FOUND if the image is
  * needed.
  */
-int create_decode(Swarm__V1__ContainerConfig **out, const json_t *body,
-                  const struct image_config *image, struct sw_err *err);
+[[nodiscard]] int create_decode(Swarm__V1__ContainerConfig **out, const json_t *body,
+                                const struct image_config *image, struct sw_err *err);
 /** update_decode() - change the limits and the restart policy of @spec. A value of 0 changes
  * nothing. Return: as create_decode(). */
-int update_decode(Swarm__V1__ContainerConfig *spec, const json_t *body, struct sw_err *err);
+[[nodiscard]] int update_decode(Swarm__V1__ContainerConfig *spec, const json_t *body,
+                                struct sw_err *err);
 
 struct container_host;
 
@@ -36,7 +37,8 @@ struct container_host;
  *
  * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED.
  */
-int create_build_step(const struct container_host *machine, json_t *host_config, json_t *warnings,
-                      Swarm__V1__ContainerConfig **out, struct sw_err *err);
+[[nodiscard]] int create_build_step(const struct container_host *machine, json_t *host_config,
+                                    json_t *warnings, Swarm__V1__ContainerConfig **out,
+                                    struct sw_err *err);
 
 #endif

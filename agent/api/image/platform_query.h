@@ -15,13 +15,14 @@
  *
  * Return: 0; SW_E_INVALID, also if it is given more than once.
  */
-int platform_query_read(const struct http_request *req, const char *name, unsigned since,
-                        struct platform *out, struct sw_err *err);
+[[nodiscard]] int platform_query_read(const struct http_request *req, const char *name,
+                                      unsigned since, struct platform *out, struct sw_err *err);
 
 /** platform_query_find() - like image_find(), for an image that must match @want from
  * platform_query_read().
  * Return: as image_find(); SW_E_NOT_FOUND also if the image is for another platform. */
-int platform_query_find(const struct agent_api *a, const char *name, const struct platform *want,
-                        const struct image **out, struct sw_err *err);
+[[nodiscard]] int platform_query_find(const struct agent_api *a, const char *name,
+                                      const struct platform *want, const struct image **out,
+                                      struct sw_err *err);
 
 #endif

@@ -14,8 +14,8 @@ struct metrics_containers; /* opaque */
 
 /** metrics_containers_new() - list the running containers of @table. @out: returned; release with
  * metrics_containers_free(). Return: 0; -ENOMEM. */
-int metrics_containers_new(struct metrics_containers **out, const struct ctr_table *table,
-                           struct sw_err *err);
+[[nodiscard]] int metrics_containers_new(struct metrics_containers **out,
+                                         const struct ctr_table *table, struct sw_err *err);
 void metrics_containers_free(struct metrics_containers *list); /* NULL is legal */
 /** metrics_containers_read() - read their cgroups and network counters. Blocks. A container that has
  * gone meanwhile gets no samples, and neither does a value that cannot be read. */

@@ -14,6 +14,6 @@
  *
  * Return: the descriptor, which the caller closes; SW_E_INVALID; -errno, such as -EADDRINUSE.
  */
-int metrics_listen(const char *address, struct sw_err *err);
+[[nodiscard]] int metrics_listen(const char *address, struct sw_err *err);
 
 #endif

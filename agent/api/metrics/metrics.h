@@ -31,7 +31,8 @@ struct metrics_sources { /* all borrowed until metrics_server_close() */
 
 /** metrics_address_parse() - convert "address:port", ":port" or "localhost:port" to the numeric form
  * that metrics_server_new() takes. Return: 0; SW_E_INVALID. */
-int metrics_address_parse(const char *text, char out[METRICS_ADDRESS_MAX], struct sw_err *err);
+[[nodiscard]] int metrics_address_parse(const char *text, char out[METRICS_ADDRESS_MAX],
+                                        struct sw_err *err);
 
 /**
  * metrics_server_new() - listen on @address; clients wait until metrics_server_start()
@@ -40,8 +41,8 @@ int metrics_address_parse(const char *text, char out[METRICS_ADDRESS_MAX], struc
  *
  * Return: 0; -errno, such as -EADDRINUSE.
  */
-int metrics_server_new(struct metrics_server **out, const char *address,
-                       const struct metrics_sources *sources, struct sw_err *err);
+[[nodiscard]] int metrics_server_new(struct metrics_server **out, const char *address,
+                                     const struct metrics_sources *sources, struct sw_err *err);
 /** metrics_server_start() - begin to answer. It may be called again. @s may be NULL. */
 void metrics_server_start(struct metrics_server *s);
 /** metrics_server_close() - abort all requests; the memory is freed in a later turn of the loop. @s

@@ -12,7 +12,8 @@
 
 /** read_only_init() - build @a->read_only_router and @a->leader_events_router, which
  * agent_api_fini() releases, even after a failure. Return: 0; -ENOMEM. */
-int read_only_init(struct agent_api *a, const struct http_router_options *o, struct sw_err *err);
+[[nodiscard]] int read_only_init(struct agent_api *a, const struct http_router_options *o,
+                                 struct sw_err *err);
 
 /* The arg of both handlers is the struct agent_api. */
 

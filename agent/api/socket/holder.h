@@ -39,7 +39,8 @@ struct socket_holder *socket_holder_new(const struct socket_holder_options *o);
  * Return: a listening descriptor, which the caller closes without removing the file; -EADDRINUSE if
  * another process listens there; -errno.
  */
-int socket_holder_listen(struct socket_holder *h, const char *path, gid_t gid, struct sw_err *err);
+[[nodiscard]] int socket_holder_listen(struct socket_holder *h, const char *path, gid_t gid,
+                                       struct sw_err *err);
 
 /** socket_holder_start() - replace the previous swarm-socket with one that holds the sockets of
  * socket_holder_listen(), and remove the sockets that were not asked for. A failure is logged. */
@@ -54,7 +55,7 @@ void socket_holder_free(struct socket_holder *h);
 
 /** socket_holder_find() - the process ID of the swarm-socket that the previous swarmd has left, or 0. That
  * process keeps its sockets. Blocks like socket_holder_new(). */
-pid_t socket_holder_find(const char *run_dir);
+[[nodiscard]] pid_t socket_holder_find(const char *run_dir);
 
 /** socket_holder_stop() - remove the sockets of a swarmd that has exited, which makes its
  * swarm-socket exit. Blocks like socket_holder_new(). */

@@ -33,7 +33,7 @@ struct task_route {
 
 /** task_access_init() - add the forwarding routes to @a->router, before the ordinary ones, and build
  * @a->task_router. agent_api_fini() releases both. Return: 0; -ENOMEM. */
-int task_access_init(struct agent_api *a, struct sw_err *err);
+[[nodiscard]] int task_access_init(struct agent_api *a, struct sw_err *err);
 
 /** task_on_client_request() - run the ordinary handler, or pass the request to the manager. */
 http_handler task_on_client_request;

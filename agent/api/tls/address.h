@@ -20,6 +20,7 @@ struct host_address {
  *
  * Return: 0; SW_E_INVALID, also for a non-loopback TCP address without @tls.
  */
-int host_address_parse(const char *text, bool tls, struct host_address *out, struct sw_err *err);
+[[nodiscard]] int host_address_parse(const char *text, bool tls, struct host_address *out,
+                                     struct sw_err *err);
 
 #endif

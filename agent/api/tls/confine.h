@@ -6,6 +6,6 @@
 #include "common/base/err.h"
 
 /** tls_confine() - switch to the user nobody and load the seccomp filter. Return: 0; -errno. */
-int tls_confine(struct sw_err *err);
+[[nodiscard]] int tls_confine(struct sw_err *err);
 
 #endif

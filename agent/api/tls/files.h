@@ -29,9 +29,9 @@ struct tls_files { /* paths of PEM files; borrowed */
  * Return: 0; SW_E_INVALID, with the option and the file in the message. The file of read-only CAs
  * must have its root, and no certificate that a CA for full access has signed.
  */
-int tls_files_load(SSL_CTX **out, struct stack_st_X509 **read_only_cas,
-                   struct tls_validity validity[TLS_CERT_FILES], const struct tls_files *f,
-                   struct sw_err *err);
+[[nodiscard]] int tls_files_load(SSL_CTX **out, struct stack_st_X509 **read_only_cas,
+                                 struct tls_validity validity[TLS_CERT_FILES],
+                                 const struct tls_files *f, struct sw_err *err);
 
 /** tls_is_read_only() - whether the verified chain of the client of @tls contains the key of one of
  * @cas, which may be NULL. Call it after a successful handshake. */

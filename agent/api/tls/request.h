@@ -10,6 +10,6 @@
  * It sends no server name, and does not verify the certificate. The caller limits its time.
  * Return: the exit status: 0; SW_HEALTH_TLS_REFUSED; 1 for an error of its own.
  */
-int tls_request(const char *text);
+[[nodiscard]] int tls_request(const char *text);
 
 #endif

@@ -44,8 +44,9 @@ struct tls_supervisor_options {
  *
  * Return: 0; SW_E_INVALID for a bad file, which the message names; -errno.
  */
-int tls_supervisor_start(struct tls_supervisor **out, const struct tls_supervisor_options *o,
-                         const int *sockets, size_t n, struct sw_err *err);
+[[nodiscard]] int tls_supervisor_start(struct tls_supervisor **out,
+                                       const struct tls_supervisor_options *o, const int *sockets,
+                                       size_t n, struct sw_err *err);
 /** tls_supervisor_renew() - reload the certificate files now. Errors are logged. */
 void tls_supervisor_renew(struct tls_supervisor *d);
 /** tls_supervisor_validity() - Return: the validity of @file as the serving process has loaded it; zeros

@@ -56,7 +56,8 @@ void volume_stage(struct http_request *req, const struct agent_api *a,
 
 /** volume_check_importable() - Return: 0 if the volume @name does not exist, or is one whose files can be
  * replaced; < 0. */
-int volume_check_importable(const struct agent_api *a, const char *name, struct sw_err *err);
+[[nodiscard]] int volume_check_importable(const struct agent_api *a, const char *name,
+                                          struct sw_err *err);
 
 /** volume_reply_when_synced() - finish @req when all changes of volumes are on the disk. @body: owned; NULL for
  * status 204. */
@@ -64,6 +65,6 @@ void volume_reply_when_synced(struct http_request *req, const struct agent_api *
 
 /** volume_archive_add_routes() - add those handlers to @a->router, and for the leader to
  * @a->task_router, where they obey the node's policy. Return: 0; -ENOMEM. */
-int volume_archive_add_routes(struct agent_api *a, struct sw_err *err);
+[[nodiscard]] int volume_archive_add_routes(struct agent_api *a, struct sw_err *err);
 
 #endif

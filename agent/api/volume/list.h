@@ -7,7 +7,7 @@
 
 /** api_volume_list() - list the volumes that match @filters, which is Docker's JSON or NULL. @out: a
  * new array. Return: 0; SW_E_INVALID for an invalid filter. */
-int api_volume_list(const struct agent_api *a, const char *filters, json_t **out,
-                    struct sw_err *err);
+[[nodiscard]] int api_volume_list(const struct agent_api *a, const char *filters, json_t **out,
+                                  struct sw_err *err);
 
 #endif

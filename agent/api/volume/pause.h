@@ -31,7 +31,7 @@ struct volume_pause *volume_pause_writers(const struct agent_api *a, const struc
                                           void *arg);
 
 /** volume_pause_check() - after ready(). Return: 0; SW_E_CONFLICT if a user has run since. */
-int volume_pause_check(struct volume_pause *p, struct sw_err *err);
+[[nodiscard]] int volume_pause_check(struct volume_pause *p, struct sw_err *err);
 
 /** volume_pause_is_empty() - true if it holds no container. */
 bool volume_pause_is_empty(const struct volume_pause *p);

@@ -11,11 +11,12 @@ typedef void volume_user_visit(void *arg, const struct ctr *ctr, const struct ct
 
 /** volume_each_user() - visit the containers that are configured to mount the volume @name, running
  * or not; for a name of backup_mounts.h, those that write to it. Return: 0; SW_E_CONFLICT if there may be others, whose records are unreadable; -ENOMEM. */
-int volume_each_user(const struct agent_api *a, const char *name, volume_user_visit *visit,
-                     void *arg, struct sw_err *err);
+[[nodiscard]] int volume_each_user(const struct agent_api *a, const char *name,
+                                   volume_user_visit *visit, void *arg, struct sw_err *err);
 
 /** volume_find_files() - volume_files() for the volume @name, which may be the anonymous one of a container.
  * @path: returned; release with sw_free(). Return: as that function; SW_E_NOT_FOUND; -ENOMEM. */
-int volume_find_files(const struct agent_api *a, const char *name, char **path, struct sw_err *err);
+[[nodiscard]] int volume_find_files(const struct agent_api *a, const char *name, char **path,
+                                    struct sw_err *err);
 
 #endif

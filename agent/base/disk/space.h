@@ -43,7 +43,8 @@ struct disk_query {
  * A read-only file system is always DISK_FINE, since nothing can fill it.
  * Return: 0; -errno. syscalls: statfs, fallocate
  */
-int disk_space_measure(const struct disk_query *q, struct disk_space *space, struct sw_err *err);
+[[nodiscard]] int disk_space_measure(const struct disk_query *q, struct disk_space *space,
+                                     struct sw_err *err);
 /** disk_add_temporary() - announce that up to @amount of @r on @device is used only for a while, so that it does not
  * cause DISK_FILLING. Add the negative amount once it is free again. Any thread. */
 void disk_add_temporary(dev_t device, enum disk_resource r, int64_t amount);

@@ -27,7 +27,7 @@ struct hook_options { /* all borrowed for the call */
 
 /** hook_check() - check that @dir has an executable file @name that only this process's user can
  * change. Return: 0; SW_E_INVALID for a malformed name; SW_E_NOT_FOUND; SW_E_PERMISSION. */
-int hook_check(const char *dir, const char *name, struct sw_err *err);
+[[nodiscard]] int hook_check(const char *dir, const char *name, struct sw_err *err);
 
 /**
  * hook_start() - start the program in a new process group, with only PATH and HOME set
@@ -35,7 +35,7 @@ int hook_check(const char *dir, const char *name, struct sw_err *err);
  *
  * Return: 0; the errors of hook_check(); -errno.
  */
-int hook_start(struct hook **out, const struct hook_options *o, struct sw_err *err);
+[[nodiscard]] int hook_start(struct hook **out, const struct hook_options *o, struct sw_err *err);
 
 /** hook_cancel() - kill the process group. done() is not called. @h may be NULL. */
 void hook_cancel(struct hook *h);

@@ -23,22 +23,22 @@ typedef void ask_done(void *arg, const void *p, size_t len, const struct sw_err 
  * string in the format of the X-Registry-Auth header.
  * Return: 0; SW_E_INVALID if @reference is malformed; SW_E_UNAVAILABLE if the client has
  * disconnected; -ENOMEM. */
-int ask_login(struct ask **out, struct session *s, const char *reference, ask_done *done, void *arg,
-              struct sw_err *err);
+[[nodiscard]] int ask_login(struct ask **out, struct session *s, const char *reference,
+                            ask_done *done, void *arg, struct sw_err *err);
 /** ask_secret() - request the content of the secret given with "--secret id=ID".
  * Return: 0; SW_E_UNAVAILABLE; -ENOMEM. */
-int ask_secret(struct ask **out, struct session *s, const char *id, ask_done *done, void *arg,
-               struct sw_err *err);
+[[nodiscard]] int ask_secret(struct ask **out, struct session *s, const char *id, ask_done *done,
+                             void *arg, struct sw_err *err);
 /** ask_agent() - check that the client forwards an SSH agent named @id. If it does, the result is
  * "".
  * Return: as ask_secret(). */
-int ask_agent(struct ask **out, struct session *s, const char *id, ask_done *done, void *arg,
-              struct sw_err *err);
+[[nodiscard]] int ask_agent(struct ask **out, struct session *s, const char *id, ask_done *done,
+                            void *arg, struct sw_err *err);
 /** ask_no_policy() - check that buildx has no source policy, which swarmd could not enforce. The
  * result is "" if there is none, otherwise an error.
  * Return: as ask_secret(). */
-int ask_no_policy(struct ask **out, struct session *s, ask_done *done, void *arg,
-                  struct sw_err *err);
+[[nodiscard]] int ask_no_policy(struct ask **out, struct session *s, ask_done *done, void *arg,
+                                struct sw_err *err);
 void ask_end(struct ask *a); /* Cancels the call; the callback does not run. Accepts NULL. */
 
 #endif

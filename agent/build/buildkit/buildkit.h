@@ -22,7 +22,8 @@ struct buildkit_options { /* pointers are borrowed, except @dir */
 };
 
 /** buildkit_new() - blocks, so call it at startup only. Return: 0; -errno. */
-int buildkit_new(struct buildkit **out, const struct buildkit_options *o, struct sw_err *err);
+[[nodiscard]] int buildkit_new(struct buildkit **out, const struct buildkit_options *o,
+                               struct sw_err *err);
 /* Closes all connections and cancels all builds. Call it before builds_free(). */
 void buildkit_free(struct buildkit *b);
 
@@ -35,7 +36,9 @@ void buildkit_cancel(struct buildkit *b, struct http_request *req);
 
 /** buildkit_usage(), buildkit_prune() - like builds_usage() and builds_prune(), but including the
  * cached build contexts. */
-int buildkit_usage(struct buildkit *b, build_records *done, void *arg, struct sw_err *err);
-int buildkit_prune(struct buildkit *b, const struct build_prune *what, struct sw_err *err);
+[[nodiscard]] int buildkit_usage(struct buildkit *b, build_records *done, void *arg,
+                                 struct sw_err *err);
+[[nodiscard]] int buildkit_prune(struct buildkit *b, const struct build_prune *what,
+                                 struct sw_err *err);
 
 #endif

@@ -40,11 +40,12 @@ struct options { /* strings are borrowed from the request messages */
 /** options_read() - parse the frontend attributes. @out must be zeroed, and needs options_fini()
  * even after a failure.
  * Return: 0; SW_E_UNSUPPORTED; SW_E_INVALID. */
-int options_read(struct options *out, const char *frontend, Buildkit__Pair *const *attrs, size_t n,
-                 struct sw_err *err);
+[[nodiscard]] int options_read(struct options *out, const char *frontend,
+                               Buildkit__Pair *const *attrs, size_t n, struct sw_err *err);
 /** options_read_output() - parse the exporter and the cache options, after options_read().
  * Return: as options_read(). */
-int options_read_output(struct options *out, const Buildkit__SolveRequest *req, struct sw_err *err);
+[[nodiscard]] int options_read_output(struct options *out, const Buildkit__SolveRequest *req,
+                                      struct sw_err *err);
 void options_fini(struct options *o);
 
 /** options_session() - ID of the session that serves @folder; NULL for the build's own session. */

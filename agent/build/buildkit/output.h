@@ -29,8 +29,9 @@ struct output_events {
 /** output_start() - @s is borrowed for this call only; @events must be static.
  * Return: 0; SW_E_NOT_FOUND if the image does not exist; SW_E_UNAVAILABLE if the client has
  * disconnected; -errno. */
-int output_start(struct output **out, struct session *s, const struct output_options *o,
-                 const struct output_events *events, void *arg, struct sw_err *err);
+[[nodiscard]] int output_start(struct output **out, struct session *s,
+                               const struct output_options *o, const struct output_events *events,
+                               void *arg, struct sw_err *err);
 void output_cancel(struct output *o); /* no further events; accepts NULL */
 
 #endif

@@ -9,9 +9,9 @@ struct solve_host;
 
 /** records_usage(), records_prune() - like builds_usage() and builds_prune(), with one additional
  * record for the contexts. */
-int records_usage(const struct solve_host *host, build_records *done, void *arg,
-                  struct sw_err *err);
-int records_prune(const struct solve_host *host, const struct build_prune *what,
-                  struct sw_err *err);
+[[nodiscard]] int records_usage(const struct solve_host *host, build_records *done, void *arg,
+                                struct sw_err *err);
+[[nodiscard]] int records_prune(const struct solve_host *host, const struct build_prune *what,
+                                struct sw_err *err);
 
 #endif

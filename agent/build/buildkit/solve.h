@@ -60,8 +60,9 @@ struct solve_events {
  *
  * Return: 0; SW_E_UNSUPPORTED or SW_E_INVALID if the options in @req are rejected.
  */
-int solve_start(struct solve **out, const struct solve_host *host, Buildkit__SolveRequest *req,
-                const struct solve_events *events, void *arg, struct sw_err *err);
+[[nodiscard]] int solve_start(struct solve **out, const struct solve_host *host,
+                              Buildkit__SolveRequest *req, const struct solve_events *events,
+                              void *arg, struct sw_err *err);
 void solve_pause(struct solve *s, bool pause); /* pauses the output of RUN commands */
 /** solve_context() - supply the next part of a streamed context tarball (copied). A @len of 0 marks
  * its end.

@@ -84,12 +84,13 @@ struct folder_request {
 void folder_start(struct solve *s, const struct folder_request *w);
 void folders_end(struct solve *s);
 /** folder_read() - read a small file from a fetched directory. Return: 0; -ENOENT; -errno. */
-int folder_read(const char *dir, const char *name, struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int folder_read(const char *dir, const char *name, struct sw_buf *out,
+                              struct sw_err *err);
 /** folder_read_ignore() - append the patterns of a .dockerignore file to @out. A missing file is
  * not an error; see @found.
  * Return: 0; SW_E_INVALID; -errno. */
-int folder_read_ignore(const char *dir, const char *name, struct sw_strs *out, bool *found,
-                       struct sw_err *err);
+[[nodiscard]] int folder_read_ignore(const char *dir, const char *name, struct sw_strs *out,
+                                     bool *found, struct sw_err *err);
 
 /* solve_ask.c */
 void solve_ask(void *solve, struct build_ask *ask);

@@ -19,8 +19,8 @@ struct files_kept;
  *
  * Return: 0; SW_E_UNAVAILABLE; -errno.
  */
-int ssh_start(struct ssh **out, struct files_kept *kept, struct session *s, const char *id,
-              ask_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int ssh_start(struct ssh **out, struct files_kept *kept, struct session *s,
+                            const char *id, ask_done *done, void *arg, struct sw_err *err);
 void ssh_end(struct ssh *s); /* also closes all connections; accepts NULL */
 
 #endif

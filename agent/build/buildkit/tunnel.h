@@ -20,8 +20,8 @@ struct uv_loop_s;
  *
  * Return: 0; -ENOMEM.
  */
-int tunnel_new(struct tunnel **out, struct uv_loop_s *loop, struct grpc_call *call,
-               void (*closed)(void *arg), void *arg, struct sw_err *err);
+[[nodiscard]] int tunnel_new(struct tunnel **out, struct uv_loop_s *loop, struct grpc_call *call,
+                             void (*closed)(void *arg), void *arg, struct sw_err *err);
 struct grpc *tunnel_grpc(struct tunnel *t); /* the inner connection */
 void tunnel_end(struct tunnel *t);          /* closes and frees it; no further events */
 

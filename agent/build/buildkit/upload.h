@@ -27,8 +27,9 @@ struct upload_events {
 
 /** upload_start() - @s is borrowed for this call only; @events must be static.
  * Return: 0; SW_E_UNAVAILABLE if the client has disconnected; -errno. */
-int upload_start(struct upload **out, struct session *s, const struct upload_options *o,
-                 const struct upload_events *events, void *arg, struct sw_err *err);
+[[nodiscard]] int upload_start(struct upload **out, struct session *s,
+                               const struct upload_options *o, const struct upload_events *events,
+                               void *arg, struct sw_err *err);
 void upload_end(struct upload *u); /* removes the directory; accepts NULL */
 
 #endif

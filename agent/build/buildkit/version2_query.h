@@ -18,6 +18,7 @@ bool version2_has_context(const struct http_request *req);
 
 /** version2_query() - fill @m, which must come from pb_new().
  * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED. */
-int version2_query(Buildkit__SolveRequest *m, const struct http_request *req, struct sw_err *err);
+[[nodiscard]] int version2_query(Buildkit__SolveRequest *m, const struct http_request *req,
+                                 struct sw_err *err);
 
 #endif

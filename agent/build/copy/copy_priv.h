@@ -70,8 +70,8 @@ void copy_step_write(void *arg); /* copies the items from @at up to the next arc
 
 /** copy_step_item_open() - @out needs source_fini() even after a failure.
  * Return: 0; -errno. */
-int copy_step_item_open(const struct copy_step *p, const struct copy_step_item *item,
-                        struct source *out, struct sw_err *err);
+[[nodiscard]] int copy_step_item_open(const struct copy_step *p, const struct copy_step_item *item,
+                                      struct source *out, struct sw_err *err);
 void copy_step_item_fini(struct copy_step_item *item);
 
 #define COPY_STEP_LEFT_OUT 1
@@ -79,8 +79,8 @@ void copy_step_item_fini(struct copy_step_item *item);
  * those matching --exclude and, unless @only is NULL, those that do not match the pattern @only.
  * Runs on a worker thread.
  * Return: 0; COPY_STEP_LEFT_OUT if nothing remains; < 0. */
-int copy_step_pick(const struct copy_step *p, struct copy_step_item *item,
-                   const struct source *from, const char *only, struct sw_err *err);
+[[nodiscard]] int copy_step_pick(const struct copy_step *p, struct copy_step_item *item,
+                                 const struct source *from, const char *only, struct sw_err *err);
 /** copy_step_is_packed() - whether the file has the magic number of a tar or of a compression
  * format. Blocks for one short read. */
 bool copy_step_is_packed(const struct source *s);

@@ -57,7 +57,7 @@ void copy_step_cancel(struct copy_step *p);
 /** copy_step_open_layers() - mount @layers as an overlay with the upper directory @dir/@name. Runs
  * on a worker thread.
  * Return: a descriptor of the mount, which is unmounted when it is closed; < 0. */
-int copy_step_open_layers(const char *dir, const struct sw_strs *layers, const char *name,
-                          struct sw_err *err);
+[[nodiscard]] int copy_step_open_layers(const char *dir, const struct sw_strs *layers,
+                                        const char *name, struct sw_err *err);
 
 #endif

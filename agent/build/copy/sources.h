@@ -19,7 +19,7 @@
  * Return: 0, even if a pattern matches nothing; SW_E_NOT_FOUND if a path without wildcards does not
  * exist; -errno.
  */
-int sources_find(int root, const char *word, struct sw_strs *out, struct sw_err *err);
+[[nodiscard]] int sources_find(int root, const char *word, struct sw_strs *out, struct sw_err *err);
 
 struct source {
     int dir;    /* the file's parent directory, or the directory itself */
@@ -29,7 +29,7 @@ struct source {
 /** source_open() - open one of the paths, following a final symbolic link within @root. Release
  * @out with source_fini().
  * Return: 0; -errno. */
-int source_open(int root, const char *path, struct source *out, struct sw_err *err);
+[[nodiscard]] int source_open(int root, const char *path, struct source *out, struct sw_err *err);
 void source_fini(struct source *s);
 
 #endif

@@ -27,6 +27,7 @@ struct tree_copy_options {
 /** tree_copy() - copy @name in @dir, with the same meaning as for tree_walk(). Existing directories
  * are merged, and any other existing entry is replaced. Blocks, so call it on a worker thread.
  * Return: as tree_walk(). After a failure the copy may be partial. */
-int tree_copy(int dir, const char *name, const struct tree_copy_options *o, struct sw_err *err);
+[[nodiscard]] int tree_copy(int dir, const char *name, const struct tree_copy_options *o,
+                            struct sw_err *err);
 
 #endif

@@ -26,7 +26,7 @@ struct tree_digest_options {
 /** tree_digest() - add the digest of @name in @dir, with the same meaning as for tree_walk(), to
  * @sum. Blocks, so call it on a worker thread.
  * Return: as tree_walk(). */
-int tree_digest(struct sw_sha256 *sum, int dir, const char *name,
-                const struct tree_digest_options *o, struct sw_err *err);
+[[nodiscard]] int tree_digest(struct sw_sha256 *sum, int dir, const char *name,
+                              const struct tree_digest_options *o, struct sw_err *err);
 
 #endif

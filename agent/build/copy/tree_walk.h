@@ -47,6 +47,7 @@ unsigned tree_walk_threads(void);
 /** tree_walk() - visit @name in @dir and everything below it or, if @name is "", only the content
  * of @dir.
  * Return: 0; SW_E_CANCELED; -errno; an error from a callback. */
-int tree_walk(int dir, const char *name, const struct tree_walker *how, struct sw_err *err);
+[[nodiscard]] int tree_walk(int dir, const char *name, const struct tree_walker *how,
+                            struct sw_err *err);
 
 #endif

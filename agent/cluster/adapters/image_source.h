@@ -33,8 +33,8 @@ void pull_for_task(const struct puller *by, const char *reference, uint64_t task
  *
  * Return: 0; < 0, and @done is not called.
  */
-int pull_for_build(const struct puller *by, const char *reference, const char *auth, bool newest,
-                   void (*done)(void *arg, const struct sw_err *err), void *arg,
-                   struct sw_err *err);
+[[nodiscard]] int pull_for_build(const struct puller *by, const char *reference, const char *auth,
+                                 bool newest, void (*done)(void *arg, const struct sw_err *err),
+                                 void *arg, struct sw_err *err);
 
 #endif

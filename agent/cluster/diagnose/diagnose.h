@@ -39,7 +39,8 @@ struct diagnosis_options {
  *
  * Return: 0; SW_E_UNAVAILABLE if too many diagnoses are running.
  */
-int diagnosis_start(struct diagnosis **out, const struct diagnosis_options *o, struct sw_err *err);
+[[nodiscard]] int diagnosis_start(struct diagnosis **out, const struct diagnosis_options *o,
+                                  struct sw_err *err);
 /** diagnosis_cancel() - give up; done() is not called. */
 void diagnosis_cancel(struct diagnosis *d);
 

@@ -27,8 +27,8 @@ struct overlay_probe_options {
 };
 
 /** overlay_probe_start() - Return: 0; SW_E_UNAVAILABLE if swarm-netd is not running; -ENOMEM. */
-int overlay_probe_start(struct overlay_probe **out, const struct overlay_probe_options *o,
-                        struct sw_err *err);
+[[nodiscard]] int overlay_probe_start(struct overlay_probe **out,
+                                      const struct overlay_probe_options *o, struct sw_err *err);
 /** overlay_probe_cancel() - done() is not called. @p may be NULL. */
 void overlay_probe_cancel(struct overlay_probe *p);
 

@@ -29,7 +29,8 @@ const char *address_any(const Swarm__V1__NodeFile *n);
  *
  * Return: 0; SW_E_INVALID if there is no suitable address, or more than one.
  */
-int address_pick(const char *wish, uint16_t port, char *out, size_t cap, struct sw_err *err);
+[[nodiscard]] int address_pick(const char *wish, uint16_t port, char *out, size_t cap,
+                               struct sw_err *err);
 /** address_for_remote() - find the source address that the routing table selects for @remote, and
  * write it to @out with @port. No packet is sent.
  *
@@ -38,7 +39,8 @@ bool address_for_remote(const char *remote, uint16_t port, char *out, size_t cap
 /** address_port_is_free() - check that this node can bind a port, before it contacts a cluster.
  *
  * Return: 0; -EADDRINUSE, with the port in the message. */
-int address_port_is_free(const char *host, uint16_t port, bool udp, struct sw_err *err);
+[[nodiscard]] int address_port_is_free(const char *host, uint16_t port, bool udp,
+                                       struct sw_err *err);
 /** address_parse_pool() - parse a subnet such as "10.0.0.0/8" and set @len to its prefix length.
  *
  * Return: the network address; 0 with @err set. */
@@ -54,13 +56,13 @@ uint16_t address_peer_port(const Swarm__V1__NodeFile *n);
  * The latter returns < 0 if a value is invalid, an address belongs to a container network of this
  * node, or a port is in use. */
 void address_fill_listen(Swarm__V1__NodeFile *n, const json_t *body);
-int address_fill_data(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err *err);
+[[nodiscard]] int address_fill_data(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err *err);
 /** address_update() - update the advertise address in @n after the node has moved. The new address
  * is @wish if one is given, or else the address that replaced the old one on its interface. The
  * caller saves @n.
  *
  * Return: 0, also if nothing changed; < 0 if the old address stays in use. */
-int address_update(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err);
+[[nodiscard]] int address_update(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err);
 /** address_to_dial() - the address that node @n dials to reach the manager that advertises @address.
  * For the node's own manager this is the listen address, since the advertised one may be behind
  * NAT. @n may be NULL.

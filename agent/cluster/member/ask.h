@@ -37,7 +37,7 @@ struct ask_options {
 /** ask_start() - start the request. The node file must list at least one manager.
  *
  * Return: 0, and done() will be called; -ENOMEM. */
-int ask_start(struct ask **out, const struct ask_options *o, struct sw_err *err);
+[[nodiscard]] int ask_start(struct ask **out, const struct ask_options *o, struct sw_err *err);
 void ask_cancel(struct ask *k); /* done() is not called; NULL is legal */
 
 #endif

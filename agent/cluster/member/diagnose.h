@@ -12,7 +12,7 @@ struct member;
 /** member_diagnose() - diagnose this node without the help of a leader. It connects to the managers
  * that it knows. @details adds the log and the system state.
  * @out, @done and the result are those of diagnosis_start(). */
-int member_diagnose(struct member *m, bool details, struct diagnosis **out, diagnosis_done *done,
-                    void *arg, struct sw_err *err);
+[[nodiscard]] int member_diagnose(struct member *m, bool details, struct diagnosis **out,
+                                  diagnosis_done *done, void *arg, struct sw_err *err);
 
 #endif

@@ -37,16 +37,17 @@ static inline bool member_files_exposed(const struct member_files *f)
  * Return: 0; MEMBER_FILES_ABSENT if the node is not a member; SW_E_CORRUPT if node.pb is missing or
  * a file is damaged; -errno.
  */
-int member_files_load(struct member_files *f, struct sw_identity **id, Swarm__V1__NodeFile **node,
-                      struct sw_err *err);
+[[nodiscard]] int member_files_load(struct member_files *f, struct sw_identity **id,
+                                    Swarm__V1__NodeFile **node, struct sw_err *err);
 /** member_files_unseal() - decrypt identity.pb with @f->key. @id is returned with one reference.
  *
  * Return: 0; SW_E_CORRUPT; -ENOMEM. */
-int member_files_unseal(const struct member_files *f, struct sw_identity **id, struct sw_err *err);
+[[nodiscard]] int member_files_unseal(const struct member_files *f, struct sw_identity **id,
+                                      struct sw_err *err);
 /** member_files_save() - write node.pb, then identity.pb unless @id is NULL. Each file is replaced
  * atomically. Return: 0; -errno. */
-int member_files_save(const struct member_files *f, const struct sw_identity *id,
-                      const Swarm__V1__NodeFile *node, struct sw_err *err);
+[[nodiscard]] int member_files_save(const struct member_files *f, const struct sw_identity *id,
+                                    const Swarm__V1__NodeFile *node, struct sw_err *err);
 /**
  * member_files_machine_id() - NodeDescription.machine_id, from the file machine-id, which outlasts a leave
  *
@@ -59,6 +60,6 @@ uint64_t member_files_machine_id(struct member_files *f);
 void member_files_remove(const struct member_files *f);
 /** member_remove_tree() - remove a directory recursively, at most 16 levels deep, without following
  * symbolic links. Return: 0; -errno. */
-int member_remove_tree(const char *path);
+[[nodiscard]] int member_remove_tree(const char *path);
 
 #endif

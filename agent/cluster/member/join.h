@@ -29,7 +29,7 @@ struct join_options {
 };
 
 /** join_start() - Return: 0; SW_E_INVALID for a malformed token or address: done never fires. */
-int join_start(struct join **out, const struct join_options *o, struct sw_err *err);
+[[nodiscard]] int join_start(struct join **out, const struct join_options *o, struct sw_err *err);
 void join_cancel(struct join *j); /* done does not fire */
 
 #endif

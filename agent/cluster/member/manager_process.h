@@ -59,8 +59,8 @@ typedef void manager_process_done(void *arg, const Swarm__V1__ManagerLocalStatus
 
 /** manager_process_new() - create the supervisor; no process is started yet. Return: 0; -ENOMEM;
  * the errors of visualizer_setup_new(). */
-int manager_process_new(struct manager_process **out, const struct manager_process_options *o,
-                        struct sw_err *err);
+[[nodiscard]] int manager_process_new(struct manager_process **out,
+                                      const struct manager_process_options *o, struct sw_err *err);
 /* stop supervising; the process keeps running */
 void manager_process_stop(struct manager_process *p);
 void manager_process_free(struct manager_process *p); /* after the loop has ended */

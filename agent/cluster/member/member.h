@@ -88,7 +88,8 @@ struct member_modules {
 /** member_new() - load the membership files, if there are any. Release @out with member_free().
  *
  * Return: 0; SW_E_CORRUPT; -errno. */
-int member_new(struct member **out, const struct member_options *o, struct sw_err *err);
+[[nodiscard]] int member_new(struct member **out, const struct member_options *o,
+                             struct sw_err *err);
 /**
  * member_open() - connect the other modules. Call it before the worker adopts existing containers.
  * @wish: address or interface to advertise from now on; if NULL, the address changes only if the
@@ -96,8 +97,8 @@ int member_new(struct member **out, const struct member_options *o, struct sw_er
  *
  * Return: 0; -ENOMEM; the errors of visualizer_setup_new().
  */
-int member_open(struct member *m, const struct member_modules *modules, const char *wish,
-                struct sw_err *err);
+[[nodiscard]] int member_open(struct member *m, const struct member_modules *modules,
+                              const char *wish, struct sw_err *err);
 /** member_start() - the existing containers have been adopted: resume the membership, or start an
  * init or join that was waiting. */
 void member_start(struct member *m);
@@ -174,7 +175,7 @@ struct session *member_session(const struct member *m);
 /** member_call() - send one RPC to the leader.
  *
  * Return: as session_call(); SW_E_NOT_FOUND if this node is not in a swarm. */
-int member_call(struct member *m, const struct sw_rpc_call *call, struct sw_err *err);
+[[nodiscard]] int member_call(struct member *m, const struct sw_rpc_call *call, struct sw_err *err);
 /** member_fetcher() - the client that fetches images from other nodes; borrowed. NULL unless the
  * membership is active. */
 struct image_fetcher *member_fetcher(const struct member *m);
@@ -184,8 +185,8 @@ void member_serve_volume_copies(struct member *m,
                                 void (*on_open)(struct sw_rpc_stream *s, void *arg), void *arg);
 /** member_dial() - sw_rpc_dial() with this node's identity. Return: as that; SW_E_UNAVAILABLE if the
  * membership is not active. */
-int member_dial(struct member *m, struct sw_rpc_conn **out, struct sw_rpc_dial *dial,
-                struct sw_err *err);
+[[nodiscard]] int member_dial(struct member *m, struct sw_rpc_conn **out, struct sw_rpc_dial *dial,
+                              struct sw_err *err);
 /** member_describe() - send the managers a new description of this node after a change. */
 void member_describe(struct member *m);
 /** member_reconnect() - open a new session, in which the leader sends all orders again. */

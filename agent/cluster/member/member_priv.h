@@ -130,7 +130,7 @@ static inline bool member_is_duplicate(const struct member *m)
 /* ---- moved.c: a change of the node's address ---- */
 
 /** moved_watch() - follow changes of the address until moved_unwatch(). Return: 0 or -errno. */
-int moved_watch(struct member *m, struct sw_err *err);
+[[nodiscard]] int moved_watch(struct member *m, struct sw_err *err);
 void moved_unwatch(struct member *m); /* legal without a watch */
 
 /* ---- topic.c ---- */
@@ -186,8 +186,8 @@ Swarm__V1__NodeDescription *describe_node(void *arg);
 /* ---- promote.c: promotion and demotion ---- */
 
 /** promote_setup() - build the setup message for swarm-manager. Release @out with pb_free(). */
-int promote_setup(struct member *m, Swarm__V1__ManagerSetup__Mode mode,
-                  Swarm__V1__ManagerSetup **out, struct sw_err *err);
+[[nodiscard]] int promote_setup(struct member *m, Swarm__V1__ManagerSetup__Mode mode,
+                                Swarm__V1__ManagerSetup **out, struct sw_err *err);
 /** promote_apply_role() - start or end the manager according to the role in the certificate. */
 void promote_apply_role(struct member *m);
 /** promote_retry() - retry a failed start of the manager, which joins Raft if it has not yet. */
@@ -208,35 +208,36 @@ void renew_stop(struct member *m);
 void renew_update_roots(struct member *m, const Swarm__V1__SessionInfo *i);
 /** renew_sign_data_key() - sign @key into its signature buffer, which the caller provides. @arg is
  * the member. Return: 0; -ENOMEM. */
-int renew_sign_data_key(void *arg, Swarm__V1__NodeDataKey *key);
+[[nodiscard]] int renew_sign_data_key(void *arg, Swarm__V1__NodeDataKey *key);
 
 /* ---- peers.c: authorization of other nodes ---- */
 
 /** peers_on_node_list() - implements table_sink.on_node_list; @arg is the member. @update is borrowed. */
-int peers_on_node_list(void *arg, const Swarm__V1__TableUpdate *update);
+[[nodiscard]] int peers_on_node_list(void *arg, const Swarm__V1__TableUpdate *update);
 /** peers_set_revoked() - store the `removed` of @list in node.pb, if they have changed. */
 void peers_set_revoked(struct member *m, const Swarm__V1__NodeList *list);
 void peers_forget(struct member *m);
 /** peers_verify() - implements sw_rpc_listen.verify for the peer port; @arg is the member. */
-int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err);
+[[nodiscard]] int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err);
 /** peers_verify_manager() - implements session_options.verify. */
-int peers_verify_manager(void *arg, const struct sw_rpc_peer *peer, struct sw_err *err);
+[[nodiscard]] int peers_verify_manager(void *arg, const struct sw_rpc_peer *peer,
+                                       struct sw_err *err);
 
 /* ---- active.c: the node while it is in a swarm ---- */
 
 void member_active_new_session(struct member *m);
 /** member_active_begin() - open the peer port, start the session and enter MEMBER_IN. After an
  * error nothing is left running. */
-int member_active_begin(struct member *m, struct sw_err *err);
+[[nodiscard]] int member_active_begin(struct member *m, struct sw_err *err);
 /** member_active_resume() - member_active_begin() after a restart, retried until it succeeds or the
  * node leaves. */
 void member_active_resume(void *arg);
 /** member_active_listen() - open the peer port, unless it is open. It is a separate step so that a
  * join can fail early if the port is in use. */
-int member_active_listen(struct member *m, struct sw_err *err);
+[[nodiscard]] int member_active_listen(struct member *m, struct sw_err *err);
 /** member_active_configure_net() - give agent/net the node's ID and data path address. It needs
  * them before existing containers are adopted. */
-int member_active_configure_net(struct member *m, struct sw_err *err);
+[[nodiscard]] int member_active_configure_net(struct member *m, struct sw_err *err);
 void member_active_end(struct member *m);
 bool member_active_belongs(const struct member *m);     /* member_facts.belongs */
 bool member_active_is_stranded(const struct member *m); /* member_facts.stranded */
@@ -246,13 +247,14 @@ const struct sw_id *member_active_node_id(const struct member *m);
 
 /* ---- bootstrap.c: the first node ---- */
 
-int bootstrap_availability(const json_t *body, Swarm__V1__NodeAvailability *out,
-                           struct sw_err *err);
+[[nodiscard]] int bootstrap_availability(const json_t *body, Swarm__V1__NodeAvailability *out,
+                                         struct sw_err *err);
 /** bootstrap_cluster() - create the root CA in @root and issue this node's manager certificate. */
-int bootstrap_cluster(struct member *m, const json_t *body, struct sw_root_key *root,
-                      struct sw_err *err);
-int bootstrap_fill(struct member *m, const json_t *body, const struct sw_root_key *root,
-                   Swarm__V1__Bootstrap *b, struct sw_err *err);
+[[nodiscard]] int bootstrap_cluster(struct member *m, const json_t *body, struct sw_root_key *root,
+                                    struct sw_err *err);
+[[nodiscard]] int bootstrap_fill(struct member *m, const json_t *body,
+                                 const struct sw_root_key *root, Swarm__V1__Bootstrap *b,
+                                 struct sw_err *err);
 
 /* ---- find_managers.c ---- */
 
@@ -289,13 +291,13 @@ void lock_answer(void *arg, const struct sw_err *err);
 /* ---- init_join.c ---- */
 
 /** enter_check() - Return: 0; SW_E_UNAVAILABLE if the node is in a swarm, joining or leaving. */
-int enter_check(const struct member *m, struct sw_err *err);
+[[nodiscard]] int enter_check(const struct member *m, struct sw_err *err);
 /** enter_begin() - accept an init, join or restore. @how runs at once, or as soon as the existing
  * containers have been adopted. */
 void enter_begin(struct member *m, const json_t *body, member_answer *answer, void *arg,
                  int (*how)(struct member *m, const json_t *body, struct sw_err *err));
 /** enter_as_first() - create m->node for a swarm's only manager, with the addresses in @body. */
-int enter_as_first(struct member *m, const json_t *body, struct sw_err *err);
+[[nodiscard]] int enter_as_first(struct member *m, const json_t *body, struct sw_err *err);
 /** enter_start_first() - start that manager and complete the request when it runs. Takes ownership
  * of @setup. */
 void enter_start_first(struct member *m, Swarm__V1__ManagerSetup *setup);

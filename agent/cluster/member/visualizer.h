@@ -29,7 +29,7 @@ struct visualizer_options { /* all borrowed */
  * Return: 0; SW_E_INVALID, with the option and the cause in the message; -errno if the file cannot
  * be read.
  */
-int visualizer_setup_new(Swarm__V1__VisualizerSetup **out, const struct visualizer_options *o,
-                         struct sw_err *err);
+[[nodiscard]] int visualizer_setup_new(Swarm__V1__VisualizerSetup **out,
+                                       const struct visualizer_options *o, struct sw_err *err);
 
 #endif

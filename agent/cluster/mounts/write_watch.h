@@ -19,7 +19,7 @@ struct write_watch *write_watch_new(struct uv_loop_s *loop, void (*on_write)(voi
                                     void *arg);
 void write_watch_free(struct write_watch *w);
 /** write_watch_dup() - a descriptor for write_watch_add(), which the caller closes; negative if @w is NULL. */
-int write_watch_dup(const struct write_watch *w);
+[[nodiscard]] int write_watch_dup(const struct write_watch *w);
 /** write_watch_add() - watch @path and all directories below it, and add the watch descriptors to the keys of @out.
  * It blocks. Any thread. Return: false if some are not watched. */
 bool write_watch_add(int fd, char *path, struct sw_map *out);

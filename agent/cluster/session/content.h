@@ -12,9 +12,10 @@
  *
  * Return: 0; < 0 if the request could not be sent, in which case @done is not called.
  */
-int session_ask_content(struct session *s, const Swarm__V1__ContentRequest *req,
-                        void (*done)(void *done_arg, const Swarm__V1__ContentReply *reply,
-                                     const struct sw_err *err),
-                        void *done_arg, struct sw_err *err);
+[[nodiscard]] int session_ask_content(struct session *s, const Swarm__V1__ContentRequest *req,
+                                      void (*done)(void *done_arg,
+                                                   const Swarm__V1__ContentReply *reply,
+                                                   const struct sw_err *err),
+                                      void *done_arg, struct sw_err *err);
 
 #endif

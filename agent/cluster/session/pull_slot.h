@@ -19,9 +19,9 @@ struct pull_slot; /* opaque */
  *
  * Return: 0; < 0 if the request could not be sent, in which case @ready is not called.
  */
-int pull_slot_wait(struct pull_slot **out, struct session *s, const char *reference,
-                   void (*ready)(void *arg, const struct sw_err *err), void *arg,
-                   struct sw_err *err);
+[[nodiscard]] int pull_slot_wait(struct pull_slot **out, struct session *s, const char *reference,
+                                 void (*ready)(void *arg, const struct sw_err *err), void *arg,
+                                 struct sw_err *err);
 
 /** pull_slot_progress() - after @ready, report that the pull is making progress. It may be called
  * at any rate; at most one message is sent every 5 seconds. @t may be NULL. */

@@ -23,9 +23,10 @@ void report_queue_clear(struct report_queue *q);
 bool report_queue_is_empty(const struct report_queue *q);
 /** report_queue_add() - @status is copied. Return: 0; -ENOMEM, also if REPORT_QUEUE_BYTES are
  * waiting. The queue must then be cleared. */
-int report_queue_add(struct report_queue *q, uint64_t task, const Swarm__V1__TaskStatus *status);
+[[nodiscard]] int report_queue_add(struct report_queue *q, uint64_t task,
+                                   const Swarm__V1__TaskStatus *status);
 /** report_queue_take() - remove the oldest statuses and append them to @out as one encoded NodeUp.
  * The queue must not be empty. Return: 0 or -ENOMEM. */
-int report_queue_take(struct report_queue *q, struct sw_buf *out);
+[[nodiscard]] int report_queue_take(struct report_queue *q, struct sw_buf *out);
 
 #endif

@@ -118,8 +118,8 @@ void session_describe(struct session *s);
 void session_data_keys(struct session *s, size_t n, Swarm__V1__NodeDataKey *const *keys);
 /** session_sign_keys() - sign the stored data keys again, for the next session. Return: 0, or the
  * first error of @sign. */
-int session_sign_keys(struct session *s, int (*sign)(void *arg, Swarm__V1__NodeDataKey *key),
-                      void *arg);
+[[nodiscard]] int session_sign_keys(struct session *s,
+                                    int (*sign)(void *arg, Swarm__V1__NodeDataKey *key), void *arg);
 void session_epoch_installed(struct session *s, uint64_t epoch);
 
 /** session_conn() - the connection to the leader, borrowed until control returns to the loop.
@@ -127,10 +127,11 @@ void session_epoch_installed(struct session *s, uint64_t epoch);
 struct sw_rpc_conn *session_conn(const struct session *s);
 /** session_open() - open a stream to the leader. Return: as sw_rpc_stream_open(); SW_E_UNAVAILABLE
  * if the session is down. */
-int session_open(struct session *s, struct sw_rpc_stream **out, const struct sw_rpc_open *open,
-                 struct sw_err *err);
+[[nodiscard]] int session_open(struct session *s, struct sw_rpc_stream **out,
+                               const struct sw_rpc_open *open, struct sw_err *err);
 /** session_call() - make an RPC call to the leader. Return: as sw_rpc_call(); SW_E_UNAVAILABLE if
  * the session is down. On a manager, that also cuts the reconnect back-off short. */
-int session_call(struct session *s, const struct sw_rpc_call *call, struct sw_err *err);
+[[nodiscard]] int session_call(struct session *s, const struct sw_rpc_call *call,
+                               struct sw_err *err);
 
 #endif

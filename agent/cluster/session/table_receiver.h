@@ -49,8 +49,8 @@ void table_receiver_open(struct table_receiver *r, Swarm__V1__SessionRequest *re
 /** table_receiver_take() - handle the `tables`, `networks_gone`, `synced` and `epochs` of @down.
  * Return: 0; SW_E_PROTOCOL or the error of on_keys(). The receiver has then been reset,
  * and the session must end. */
-int table_receiver_take(struct table_receiver *r, const Swarm__V1__SessionDown *down,
-                        struct sw_err *err);
+[[nodiscard]] int table_receiver_take(struct table_receiver *r, const Swarm__V1__SessionDown *down,
+                                      struct sw_err *err);
 /** table_receiver_is_current() - true if the sink has every update that was received. */
 bool table_receiver_is_current(const struct table_receiver *r);
 /** table_receiver_next_resend() - find a table that failed and should now be requested again.

@@ -51,7 +51,8 @@ struct task_slice {
 void task_receiver_reset(struct task_receiver *r);
 /** task_receiver_take() - add a piece; its tasks and common entries are moved out of @a. No slices
  * may be waiting. Return: 0; SW_E_PROTOCOL, after which the session must end. */
-int task_receiver_take(struct task_receiver *r, Swarm__V1__Assignments *a, struct sw_err *err);
+[[nodiscard]] int task_receiver_take(struct task_receiver *r, Swarm__V1__Assignments *a,
+                                     struct sw_err *err);
 bool task_receiver_has_slice(const struct task_receiver *r);
 /** task_receiver_slice() - take the next slice. Release @out with task_slice_fini(). */
 void task_receiver_slice(struct task_receiver *r, struct task_slice *out);

@@ -36,7 +36,8 @@ struct contents_options {
 
 /** contents_new() - begin fetching. @out: returned; release with contents_free(). Return: 0;
  * SW_E_INVALID for a bad file target, UID or GID. */
-int contents_new(struct contents **out, const struct contents_options *o, struct sw_err *err);
+[[nodiscard]] int contents_new(struct contents **out, const struct contents_options *o,
+                               struct sw_err *err);
 /** contents_free() - wipe the contents, or cancel fetching them. @c may be NULL. */
 void contents_free(struct contents *c);
 /** contents_files() - the files, after a successful done(). Borrowed from @c. */

@@ -15,17 +15,19 @@ struct db {
 };
 
 /** db_open() - @sql: borrowed. */
-int db_open(struct db *db, sqlite3 *sql, struct sw_err *err);
+[[nodiscard]] int db_open(struct db *db, sqlite3 *sql, struct sw_err *err);
 void db_close(struct db *db);
-int db_put(struct db *db, const Swarm__V1__AssignedTask *t);
-int db_status(struct db *db, uint64_t key, const Swarm__V1__TaskStatus *s);
+[[nodiscard]] int db_put(struct db *db, const Swarm__V1__AssignedTask *t);
+[[nodiscard]] int db_status(struct db *db, uint64_t key, const Swarm__V1__TaskStatus *s);
 /** db_container() - fails also when there was no room for the task itself. */
-int db_container(struct db *db, uint64_t key, const char *container_id, const char *image_id);
-int db_erase(struct db *db, uint64_t key);
+[[nodiscard]] int db_container(struct db *db, uint64_t key, const char *container_id,
+                               const char *image_id);
+[[nodiscard]] int db_erase(struct db *db, uint64_t key);
 /** db_each() - every row; assigned and status are owned by the visitor; status may be NULL. */
-int db_each(struct db *db,
-            void (*visit)(void *arg, Swarm__V1__AssignedTask *t, Swarm__V1__TaskStatus *s,
-                          const char *container_id, const char *image_id),
-            void *arg, struct sw_err *err);
+[[nodiscard]] int db_each(struct db *db,
+                          void (*visit)(void *arg, Swarm__V1__AssignedTask *t,
+                                        Swarm__V1__TaskStatus *s, const char *container_id,
+                                        const char *image_id),
+                          void *arg, struct sw_err *err);
 
 #endif

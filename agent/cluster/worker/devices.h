@@ -23,13 +23,14 @@ struct node_devices { /* borrowed */
 
 /** devices_add_scheduled() - add the devices of the resources that are assigned to @t to the host
  * options of @c. Return: 0; SW_E_INVALID if the node does not offer such a resource; -ENOMEM. */
-int devices_add_scheduled(Swarm__V1__ContainerSpec *c, const Swarm__V1__AssignedTask *t,
-                          const struct node_devices *node, struct sw_err *err);
+[[nodiscard]] int devices_add_scheduled(Swarm__V1__ContainerSpec *c,
+                                        const Swarm__V1__AssignedTask *t,
+                                        const struct node_devices *node, struct sw_err *err);
 
 /** devices_check_requested() - check that the service of @t does not name a device, under any path
  * or CDI name, that belongs to a resource which is not assigned to @t.
  * Return: 0; SW_E_INVALID; -ENOMEM. */
-int devices_check_requested(const Swarm__V1__AssignedTask *t, const struct node_devices *node,
-                            struct sw_err *err);
+[[nodiscard]] int devices_check_requested(const Swarm__V1__AssignedTask *t,
+                                          const struct node_devices *node, struct sw_err *err);
 
 #endif

@@ -14,7 +14,8 @@ struct locked_buf { /* a zeroed struct is empty */
 };
 
 /** locked_buf_new() - a copy of @bytes, or @len zeroes when that is NULL. Return: 0 or -ENOMEM. */
-int locked_buf_new(struct locked_buf *h, const void *bytes, size_t len, struct sw_err *err);
+[[nodiscard]] int locked_buf_new(struct locked_buf *h, const void *bytes, size_t len,
+                                 struct sw_err *err);
 /** locked_buf_free() - legal on a zeroed struct and twice. */
 void locked_buf_free(struct locked_buf *h);
 

@@ -19,7 +19,7 @@ struct project_job *project_job_new(const struct container_spec *spec,
                                     const Swarm__V1__ContainerSpec *c, size_t index);
 /** project_job_run() - blocks. The container's user replaces the owner in the job's update, unless it is root.
  * Return: 0; the errors of project_update(). */
-int project_job_run(void *arg, struct sw_err *err);
+[[nodiscard]] int project_job_run(void *arg, struct sw_err *err);
 void project_job_free(void *arg);
 
 #endif

@@ -17,8 +17,8 @@
  *
  * Return: 0; SW_E_INVALID.
  */
-int resources_parse(Swarm__V1__Resources **out, const char *const *items, size_t n,
-                    struct sw_err *err);
+[[nodiscard]] int resources_parse(Swarm__V1__Resources **out, const char *const *items, size_t n,
+                                  struct sw_err *err);
 
 /** resources_add_env() - add a variable DOCKER_RESOURCE_KIND to @c for each kind that is assigned to
  * @t. Its value is the count, or the names separated by commas. */

@@ -32,6 +32,6 @@ bool slot_volumes_are_pending(const struct unit *u);
 void slot_volumes_end(struct unit *u, const struct sw_strs *written);
 /** slot_volumes_keep() - before the container is removed, make each one that is still anonymous a volume of the
  * node, unless it is known to be unwritten. Return: 0; -errno if the container must stay. */
-int slot_volumes_keep(struct unit *u, struct sw_err *err);
+[[nodiscard]] int slot_volumes_keep(struct unit *u, struct sw_err *err);
 
 #endif

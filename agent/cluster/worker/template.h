@@ -17,7 +17,7 @@ struct template_node {
 void template_values(struct sw_template *out, char slot[TEMPLATE_SLOT],
                      const Swarm__V1__AssignedTask *t, const struct template_node *node);
 /** template_expand() - @out: sw_free(). Return: 0; SW_E_INVALID; -ENOMEM. */
-int template_expand(const char *text, const Swarm__V1__AssignedTask *t,
-                    const struct template_node *node, char **out, struct sw_err *err);
+[[nodiscard]] int template_expand(const char *text, const Swarm__V1__AssignedTask *t,
+                                  const struct template_node *node, char **out, struct sw_err *err);
 
 #endif

@@ -15,8 +15,8 @@
  *
  * Return: 0; SW_E_INVALID if a template has no value; -ENOMEM.
  */
-int translate_task(Swarm__V1__ContainerConfig **out, const Swarm__V1__AssignedTask *t,
-                   const struct template_node *node, struct sw_err *err);
+[[nodiscard]] int translate_task(Swarm__V1__ContainerConfig **out, const Swarm__V1__AssignedTask *t,
+                                 const struct template_node *node, struct sw_err *err);
 
 /** translate_setting() - sw_setting_value() of the label @key of the task's service. */
 int64_t translate_setting(const Swarm__V1__AssignedTask *t, const char *key);

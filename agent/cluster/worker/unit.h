@@ -109,8 +109,9 @@ struct template_node unit_node(const struct worker *w);
 /* unit_save() - write the task to the database. */
 void unit_save(struct unit *u);
 /* unit_ask_contents() - contents_new() for the unit's task. The argument of @done is the unit. */
-int unit_ask_contents(struct unit *u, struct contents **out,
-                      void (*done)(void *arg, const struct sw_err *err), struct sw_err *err);
+[[nodiscard]] int unit_ask_contents(struct unit *u, struct contents **out,
+                                    void (*done)(void *arg, const struct sw_err *err),
+                                    struct sw_err *err);
 
 /* unit_reload.c */
 /** unit_note_revisions() - before task_update(), record the signals that new revisions of secrets
@@ -137,7 +138,7 @@ void unit_project_update(struct unit *u);
 /** unit_is_proxy() - whether the managers have assigned the task as the proxy. */
 bool unit_is_proxy(const struct unit *u);
 /** unit_proxy_ask_files(), unit_proxy_files() - ctr_ops.ask_files() and files(), only for the proxy. */
-int unit_proxy_ask_files(struct unit *u);
+[[nodiscard]] int unit_proxy_ask_files(struct unit *u);
 const struct container_file *unit_proxy_files(const struct unit *u, size_t *n);
 void unit_proxy_drop_files(struct unit *u);
 /** unit_proxy_started() - its process was started or adopted. It is healthy once it has been filled. */
@@ -163,14 +164,14 @@ void unit_serve_requests(struct unit *u);
 void unit_cancel_requests(struct unit *u);
 /** unit_keep_volumes() - move the anonymous volumes that are still wanted out of the bundle.
  * Return: 0; < 0 if the container must not be removed. */
-int unit_keep_volumes(struct unit *u, struct sw_err *err);
+[[nodiscard]] int unit_keep_volumes(struct unit *u, struct sw_err *err);
 /** unit_remove_ctr() - ctr_remove(), unless that is already in progress. */
 void unit_remove_ctr(struct unit *u);
 
 /* unit_volumes.c */
 /** unit_check_volumes() - may the task's container be created or started with the volumes that the
  * node has now? Return: 0; the error of worker_options.check_claim(). */
-int unit_check_volumes(const struct unit *u, struct sw_err *err);
+[[nodiscard]] int unit_check_volumes(const struct unit *u, struct sw_err *err);
 /** unit_start_ctr() - check the volumes, store the tokens of the claims, and call ctr_start(). A
  * failure reaches task_on_started() in a later loop iteration. */
 void unit_start_ctr(struct unit *u);

@@ -68,7 +68,8 @@ struct worker_options {
 
 /** worker_new() - open the table of tasks in the node's database. @out: returned; release with
  * worker_free(). Return: 0; SW_E_INVALID for a generic resource; SW_E_CORRUPT; -errno. */
-int worker_new(struct worker **out, const struct worker_options *o, struct sw_err *err);
+[[nodiscard]] int worker_new(struct worker **out, const struct worker_options *o,
+                             struct sw_err *err);
 /** worker_free() - forget; containers live on. */
 void worker_free(struct worker *w);
 
@@ -110,8 +111,8 @@ struct worker_request {
 /** worker_request() - begin @r, which is copied, for the container with the full ID @container_id.
  * Return: 0; SW_E_NOT_FOUND; SW_E_NOT_MODIFIED for a stop of one that is not running; SW_E_CONFLICT
  * for a removal of one that is, without force. */
-int worker_request(struct worker *w, const char *container_id, const struct worker_request *r,
-                   struct sw_err *err);
+[[nodiscard]] int worker_request(struct worker *w, const char *container_id,
+                                 const struct worker_request *r, struct sw_err *err);
 
 /* The client of a one-off task, which runs only while that is connected. */
 struct worker_client {
@@ -122,8 +123,8 @@ struct worker_client {
 };
 /** worker_client_join() - make @c, which is borrowed until it is detached, the client of the container with the full
  * ID @container_id. Return: 0; SW_E_CONFLICT unless that has a one-off task that waits for one. */
-int worker_client_join(struct worker *w, const char *container_id, struct worker_client *c,
-                       struct sw_err *err);
+[[nodiscard]] int worker_client_join(struct worker *w, const char *container_id,
+                                     struct worker_client *c, struct sw_err *err);
 /** worker_client_start() - let the task start, if @c is not detached. */
 void worker_client_start(struct worker_client *c);
 /** worker_client_leave() - detach @c, unless it is detached already, and stop the task. */

@@ -22,13 +22,14 @@ struct cdi_registry; /* the devices of all files; opaque */
 /** cdi_load() - read the .json and .yaml files in @dirs. A missing directory is skipped, and an
  * invalid file is reported by cdi_warnings(). @out: returned; release with cdi_free().
  * Return: 0; -ENOMEM if a file does not fit in memory. */
-int cdi_load(struct cdi_registry **out, const struct cdi_dirs *dirs, struct sw_err *err);
+[[nodiscard]] int cdi_load(struct cdi_registry **out, const struct cdi_dirs *dirs,
+                           struct sw_err *err);
 void cdi_free(struct cdi_registry *r);
 /** cdi_add() - add the devices of one file. It is JSON if @path ends in ".json", otherwise YAML.
  * @path must be valid UTF-8.
  * Return: 0; SW_E_INVALID. */
-int cdi_add(struct cdi_registry *r, const char *path, const char *text, size_t len,
-            struct sw_err *err);
+[[nodiscard]] int cdi_add(struct cdi_registry *r, const char *path, const char *text, size_t len,
+                          struct sw_err *err);
 
 /** cdi_names() - append the qualified names of the usable devices to @out, in sorted order. */
 void cdi_names(const struct cdi_registry *r, struct sw_strs *out);
@@ -37,7 +38,7 @@ void cdi_names(const struct cdi_registry *r, struct sw_strs *out);
 const struct sw_strs *cdi_warnings(const struct cdi_registry *r);
 /** cdi_explain_missing() - @err says that a device was not found. Append the first file that was
  * skipped and the reason, if there is one. Return: the code of @err. */
-int cdi_explain_missing(const struct cdi_registry *r, struct sw_err *err);
+[[nodiscard]] int cdi_explain_missing(const struct cdi_registry *r, struct sw_err *err);
 
 struct cdi_gpu_request {    /* docker run --gpus */
     const char *driver;     /* "nvidia", "amd", or "" for any vendor */
@@ -48,8 +49,9 @@ struct cdi_gpu_request {    /* docker run --gpus */
 #define CDI_NO_GPUS 1
 /** cdi_select_gpus() - append the qualified names that @request stands for to @out. Return: 0;
  * CDI_NO_GPUS if no file has devices of the class "gpu" from that vendor; SW_E_INVALID. */
-int cdi_select_gpus(const struct cdi_registry *r, const struct cdi_gpu_request *request,
-                    struct sw_strs *out, struct sw_err *err);
+[[nodiscard]] int cdi_select_gpus(const struct cdi_registry *r,
+                                  const struct cdi_gpu_request *request, struct sw_strs *out,
+                                  struct sw_err *err);
 
 /** cdi_find_gpu() - the qualified name of the device of the class "gpu" that is called @name, or of
  * the only one whose UUID ("GPU-...") begins with @name. Borrowed from @r; NULL if there is none. */
@@ -74,8 +76,8 @@ struct cdi_edits { /* {0}: none */
  * Return: 0; SW_E_INVALID for an unknown device or an invalid edit; SW_E_UNSUPPORTED, naming the
  * edit.
  */
-int cdi_resolve(const struct cdi_registry *r, char *const *names, size_t n, struct cdi_edits *out,
-                struct sw_err *err);
+[[nodiscard]] int cdi_resolve(const struct cdi_registry *r, char *const *names, size_t n,
+                              struct cdi_edits *out, struct sw_err *err);
 void cdi_edits_fini(struct cdi_edits *e);
 
 #endif

@@ -23,8 +23,9 @@ struct cdi_discovery {
  *
  * Return: 0; SW_E_UNAVAILABLE while an earlier thread is still blocked after its timeout; -errno.
  */
-int cdi_discover(struct sw_work **out, struct uv_loop_s *loop, const struct cdi_dirs *dirs,
-                 void (*done)(void *arg, void *discovery, const struct sw_err *err), void *arg,
-                 struct sw_err *err);
+[[nodiscard]] int cdi_discover(struct sw_work **out, struct uv_loop_s *loop,
+                               const struct cdi_dirs *dirs,
+                               void (*done)(void *arg, void *discovery, const struct sw_err *err),
+                               void *arg, struct sw_err *err);
 
 #endif

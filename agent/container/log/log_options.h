@@ -21,8 +21,8 @@
 
 /** log_options_read() - set the log_* members of @out. Return: 0; SW_E_INVALID, naming the driver
  * or option; -ENOMEM. */
-int log_options_read(const Swarm__V1__ContainerConfig *b, struct container_spec *out,
-                     struct sw_err *err);
+[[nodiscard]] int log_options_read(const Swarm__V1__ContainerConfig *b, struct container_spec *out,
+                                   struct sw_err *err);
 
 struct log_source { /* all borrowed */
     const Swarm__V1__ContainerConfig *ctr;

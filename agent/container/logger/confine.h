@@ -13,6 +13,6 @@
  *
  * Return: 0; -errno.
  */
-int logger_confine(const char *socket_path, struct sw_err *err);
+[[nodiscard]] int logger_confine(const char *socket_path, struct sw_err *err);
 
 #endif

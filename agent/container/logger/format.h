@@ -66,8 +66,9 @@ const struct format_ops *format_find(const char *driver);
  * is that of the server's address, and @epoch has 64 hex digits. Release with format_fini().
  *
  * Return: 0; -ENOMEM. */
-int format_init(struct format *f, const struct format_ops *ops, const Swarm__V1__LogTarget *target,
-                const char *scheme, int pid, const char *epoch, struct sw_err *err);
+[[nodiscard]] int format_init(struct format *f, const struct format_ops *ops,
+                              const Swarm__V1__LogTarget *target, const char *scheme, int pid,
+                              const char *epoch, struct sw_err *err);
 void format_fini(struct format *f);
 
 /** format_option() - the value of the log option @key, borrowed; "" if it is not set. */
@@ -89,6 +90,6 @@ bool gelf_chunk(const uint8_t *message, size_t len, const uint8_t id[8], size_t 
 /** fluentd_ack() - check whether @p is the acknowledgement of @chunk.
  *
  * Return: 1 if it is; 0 if more bytes are needed; -1 if it is not. */
-int fluentd_ack(const uint8_t *p, size_t len, const char *chunk);
+[[nodiscard]] int fluentd_ack(const uint8_t *p, size_t len, const char *chunk);
 
 #endif

@@ -37,18 +37,18 @@ void link_init(struct link *l, const struct sw_log_address *to, const struct lin
 /** link_open() - connect, unless there is a connection that the server has not closed.
  *
  * Return: 0; SW_E_CANCELED; SW_E_UNAVAILABLE if the name lookup or TLS fails; -errno. */
-int link_open(struct link *l, struct sw_err *err);
+[[nodiscard]] int link_open(struct link *l, struct sw_err *err);
 void link_close(struct link *l);
 /** link_send() - send all @n bytes.
  *
  * Return: 0; SW_E_CANCELED; -EMSGSIZE if they do not fit in a datagram; -errno. */
-int link_send(struct link *l, const void *p, size_t n, struct sw_err *err);
+[[nodiscard]] int link_send(struct link *l, const void *p, size_t n, struct sw_err *err);
 /** link_receive() - wait for data and read up to @size bytes.
  *
  * Return: the number of bytes; SW_E_CANCELED; -ECONNRESET at end of file; -errno. */
-long link_receive(struct link *l, void *p, size_t size, struct sw_err *err);
+[[nodiscard]] long link_receive(struct link *l, void *p, size_t size, struct sw_err *err);
 /** link_pause() - sleep for @ms. Return: 0; SW_E_CANCELED. */
-int link_pause(const struct link *l, uint64_t ms);
+[[nodiscard]] int link_pause(const struct link *l, uint64_t ms);
 /** link_socket_path() - the server's Unix socket, borrowed; NULL if it is on the network. */
 const char *link_socket_path(const struct link *l);
 /** link_name() - format the address for log messages, such as "udp://logs:514". */

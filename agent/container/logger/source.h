@@ -34,7 +34,7 @@ struct source {
 /** source_open() - open the log in the bundle @dir. Blocks while another reader has it open.
  *
  * Return: 0; -errno. */
-int source_open(struct source *s, int dir, struct sw_err *err);
+[[nodiscard]] int source_open(struct source *s, int dir, struct sw_err *err);
 void source_close(struct source *s);
 
 /**
@@ -43,8 +43,8 @@ void source_close(struct source *s);
  *
  * Return: 0 if there are no new lines; SOURCE_MORE; SOURCE_END; -errno.
  */
-int source_read(struct source *s, bool (*line)(void *arg, const struct log_line *l), void *arg,
-                struct sw_err *err);
+[[nodiscard]] int source_read(struct source *s, bool (*line)(void *arg, const struct log_line *l),
+                              void *arg, struct sw_err *err);
 /** source_save_position() - save the position, after everything read so far has been sent. */
 void source_save_position(struct source *s);
 

@@ -25,7 +25,8 @@ struct ctr_defaults {   /* zeroed: no defaults */
 };
 
 /** ctr_defaults_set_ulimit() - parse "nofile=1024:4096" or "core=-1". Return: 0; SW_E_INVALID. */
-int ctr_defaults_set_ulimit(struct ctr_defaults *d, const char *text, struct sw_err *err);
+[[nodiscard]] int ctr_defaults_set_ulimit(struct ctr_defaults *d, const char *text,
+                                          struct sw_err *err);
 /** ctr_defaults_dns() - fill the empty lists of @dns with the defaults, which stay borrowed. */
 void ctr_defaults_dns(const struct ctr_defaults *d, struct net_dns *dns);
 

@@ -42,7 +42,7 @@ struct spec_input {
 };
 
 /** spec_build() - @out: spec_free(). Return: 0; SW_E_INVALID with the reason; -ENOMEM. */
-int spec_build(struct spec **out, const struct spec_input *in, struct sw_err *err);
+[[nodiscard]] int spec_build(struct spec **out, const struct spec_input *in, struct sw_err *err);
 void spec_free(struct spec *s);
 const struct container_spec *spec_container(const struct spec *s);
 /** spec_volumes() - named volumes it uses: their directories must exist before the create. */

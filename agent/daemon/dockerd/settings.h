@@ -32,6 +32,7 @@ struct dockerd_reader {
  *
  * Return: 0; SW_E_INVALID with the prefix "line N: ", before any callback has run.
  */
-int dockerd_settings_read(const char *text, const struct dockerd_reader *to, struct sw_err *err);
+[[nodiscard]] int dockerd_settings_read(const char *text, const struct dockerd_reader *to,
+                                        struct sw_err *err);
 
 #endif

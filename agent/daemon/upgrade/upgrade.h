@@ -16,10 +16,10 @@ struct upgrade_node { /* all borrowed for the call */
 
 /** upgrade_check() - check that this release can adopt the running containers. It changes nothing.
  * Return: 0; SW_E_PRECONDITION, with what to do; -errno. */
-int upgrade_check(const struct upgrade_node *node, struct sw_err *err);
+[[nodiscard]] int upgrade_check(const struct upgrade_node *node, struct sw_err *err);
 
 /** upgrade_migrate() - convert what earlier releases have stored. After a failure, swarmd must not
  * start; the next call continues. Return: 0; SW_E_CORRUPT for an error of the database; -errno. */
-int upgrade_migrate(const struct upgrade_node *node, struct sw_err *err);
+[[nodiscard]] int upgrade_migrate(const struct upgrade_node *node, struct sw_err *err);
 
 #endif

@@ -15,8 +15,9 @@ struct health_target {
 /** health_fetch() - request the path, with TLS if @tls_program, the path of swarm-tls, is not NULL.
  * Return: as health_response_parse(); SW_E_DEADLINE; SW_E_INTERNAL if the request could not be made,
  * which says nothing about the target; the -errno of the connection. */
-int health_fetch(struct health_target to, const char *tls_program, struct sw_err *err);
+[[nodiscard]] int health_fetch(struct health_target to, const char *tls_program,
+                               struct sw_err *err);
 /** health_connect() - only connect, with a shorter timeout. Return: 0, or an error as above. */
-int health_connect(struct health_target to, struct sw_err *err);
+[[nodiscard]] int health_connect(struct health_target to, struct sw_err *err);
 
 #endif

@@ -10,8 +10,9 @@
 /** health_redirect_start() - send new connections for the ports of @order to the drain ports of the
  * first of @proxies that accepts one. If there is none, the routing mesh gets them again.
  * Return: 0; SW_E_UNAVAILABLE if there is none; an error of nftables. */
-int health_redirect_start(const Swarm__V1__HttpsHealthOrder *order,
-                          const struct health_proxy_list *proxies, struct sw_err *err);
+[[nodiscard]] int health_redirect_start(const Swarm__V1__HttpsHealthOrder *order,
+                                        const struct health_proxy_list *proxies,
+                                        struct sw_err *err);
 /** health_redirect_stop() - give them to the routing mesh again. */
 void health_redirect_stop(void);
 

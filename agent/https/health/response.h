@@ -9,6 +9,6 @@ enum { HEALTH_RESPONSE_DRAINING = 1 };
 
 /** health_response_parse() - @text is what an untrusted server has sent. The error quotes nothing
  * of it but the status. Return: 0; HEALTH_RESPONSE_DRAINING; SW_E_PROTOCOL. */
-int health_response_parse(const char *text, struct sw_err *err);
+[[nodiscard]] int health_response_parse(const char *text, struct sw_err *err);
 
 #endif

@@ -9,6 +9,6 @@ struct uv_loop_s;
 
 /** htpasswd_serve() - run @loop and serve the non-blocking socket @listener.
  * Return: -errno, and only if it cannot begin. syscalls: accept4, sendto, clone */
-int htpasswd_serve(struct uv_loop_s *loop, int listener, struct sw_err *err);
+[[nodiscard]] int htpasswd_serve(struct uv_loop_s *loop, int listener, struct sw_err *err);
 
 #endif

@@ -18,8 +18,8 @@
  *
  * Return: 0; SW_E_PRECONDITION if HAProxy is not installed; SW_E_INVALID.
  */
-int proxy_container_configure(Swarm__V1__ContainerConfig *config, const char *libexec_dir,
-                              struct sw_err *err);
+[[nodiscard]] int proxy_container_configure(Swarm__V1__ContainerConfig *config,
+                                            const char *libexec_dir, struct sw_err *err);
 /** proxy_container_backends() - the number of spare backends, 1 to PROXY_BACKENDS_MAX. */
 unsigned proxy_container_backends(const Swarm__V1__ContainerConfig *config);
 

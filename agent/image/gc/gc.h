@@ -66,8 +66,9 @@ typedef void image_gc_done(void *arg, const struct image_gc_result *result,
  *
  * Return: 0; SW_E_CANCELED.
  */
-int image_gc_collect(struct image_gc *gc, bool only_fetched, struct image_gc_run **out,
-                     image_gc_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int image_gc_collect(struct image_gc *gc, bool only_fetched,
+                                   struct image_gc_run **out, image_gc_done *done, void *arg,
+                                   struct sw_err *err);
 /** image_gc_cancel() - stop @run, which may be NULL. Its callback does not run. */
 void image_gc_cancel(struct image_gc_run *run);
 
@@ -77,6 +78,7 @@ struct image_disk {
     uint64_t used_bytes;
 };
 /** image_gc_disk() - measure the file system of the store. Return: 0; SW_E_CANCELED; -errno. */
-int image_gc_disk(const struct image_gc *gc, struct image_disk *out, struct sw_err *err);
+[[nodiscard]] int image_gc_disk(const struct image_gc *gc, struct image_disk *out,
+                                struct sw_err *err);
 
 #endif

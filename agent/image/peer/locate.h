@@ -35,7 +35,8 @@ struct image_swarm {
 /** image_locate_key() - normalize @reference to the form in which nodes report their images: a
  * fully qualified tag, or a digest.
  * Return: 0; SW_E_INVALID. */
-int image_locate_key(const char *reference, char out[IMAGE_REF_MAX + 32], struct sw_err *err);
+[[nodiscard]] int image_locate_key(const char *reference, char out[IMAGE_REF_MAX + 32],
+                                   struct sw_err *err);
 
 /* Why no node has supplied an image. */
 enum image_miss {
@@ -61,16 +62,17 @@ void image_locate_and_fetch(const struct image_swarm *s, const char *reference,
  *
  * Return: 0; otherwise @done does not run: SW_E_INVALID for a bad name; as ask_leader(); -ENOMEM.
  */
-int image_locate(const struct image_swarm *s, const char *name,
-                 void (*done)(void *done_arg, const struct image_facts *facts, const char *why),
-                 void *done_arg, struct sw_err *err);
+[[nodiscard]] int image_locate(const struct image_swarm *s, const char *name,
+                               void (*done)(void *done_arg, const struct image_facts *facts,
+                                            const char *why),
+                               void *done_arg, struct sw_err *err);
 
 /** image_locate_digest() - like image_locate(), for a caller that needs only facts->manifest and
  * falls back to the local image if @facts is NULL. Peers are asked only when necessary. It waits
  * up to five seconds for a leader. */
-int image_locate_digest(const struct image_swarm *s, const char *name,
-                        void (*done)(void *done_arg, const struct image_facts *facts,
-                                     const char *why),
-                        void *done_arg, struct sw_err *err);
+[[nodiscard]] int image_locate_digest(const struct image_swarm *s, const char *name,
+                                      void (*done)(void *done_arg, const struct image_facts *facts,
+                                                   const char *why),
+                                      void *done_arg, struct sw_err *err);
 
 #endif

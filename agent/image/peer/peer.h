@@ -49,7 +49,8 @@ struct image_fetch_options {
  * An image that is there already is done at once (in a later turn of the loop).
  * Return: 0; SW_E_INVALID for a bad reference; SW_E_NOT_FOUND without addresses; -ENOMEM.
  */
-int image_fetch(struct image_fetcher *f, const struct image_fetch_options *opt, struct sw_err *err);
+[[nodiscard]] int image_fetch(struct image_fetcher *f, const struct image_fetch_options *opt,
+                              struct sw_err *err);
 /* What a peer says of an image that it has; borrowed for the call. */
 struct image_facts {
     const char *manifest; /* digest */
@@ -69,8 +70,9 @@ struct image_facts {
  *
  * Return: 0; SW_E_NOT_FOUND without addresses; -ENOMEM.
  */
-int image_ask(struct image_fetcher *f, const struct image_fetch_options *opt,
-              void (*done)(const struct image_facts *facts, const struct sw_err *err, void *arg),
-              void *arg, struct sw_err *err);
+[[nodiscard]] int image_ask(struct image_fetcher *f, const struct image_fetch_options *opt,
+                            void (*done)(const struct image_facts *facts, const struct sw_err *err,
+                                         void *arg),
+                            void *arg, struct sw_err *err);
 
 #endif

@@ -19,8 +19,8 @@ struct pull_layers {
 
 /** pull_layers() - download and unpack the missing layers in parallel. @blobs has one slot per
  * layer and receives the downloaded ones; the entries of @layers are set to point to those. */
-int pull_layers(struct pull_layers *p, struct staged_blob *blobs, const struct staged_blob **layers,
-                struct sw_err *err);
+[[nodiscard]] int pull_layers(struct pull_layers *p, struct staged_blob *blobs,
+                              const struct staged_blob **layers, struct sw_err *err);
 /** pull_layer_is_there() - whether the layer with the blob @digest is stored or staged, and
  * unpacked. */
 bool pull_layer_is_there(const struct stage *s, const char *digest);

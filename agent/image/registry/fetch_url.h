@@ -21,9 +21,9 @@ struct registry_fetch_url { /* all copied */
  * its ".git", owned by the user nobody, and the answer is {"commit": ..}.
  *
  * Return: 0; SW_E_INVALID; a negative errno. */
-int registry_fetch_url(struct registry_query **out, const struct registry_settings *s,
-                       struct uv_loop_s *loop, const struct registry_fetch_url *what,
-                       registry_answer *done, void *arg, struct sw_err *err);
+[[nodiscard]] int registry_fetch_url(struct registry_query **out, const struct registry_settings *s,
+                                     struct uv_loop_s *loop, const struct registry_fetch_url *what,
+                                     registry_answer *done, void *arg, struct sw_err *err);
 
 /**
  * registry_stream_url() - download a file and write it to a pipe
@@ -32,8 +32,9 @@ int registry_fetch_url(struct registry_query **out, const struct registry_settin
  *
  * Return: 0; SW_E_INVALID; a negative errno.
  */
-int registry_stream_url(struct registry_query **out, const struct registry_settings *s,
-                        struct uv_loop_s *loop, const char *address, int pipe_fd,
-                        registry_answer *done, void *arg, struct sw_err *err);
+[[nodiscard]] int registry_stream_url(struct registry_query **out,
+                                      const struct registry_settings *s, struct uv_loop_s *loop,
+                                      const char *address, int pipe_fd, registry_answer *done,
+                                      void *arg, struct sw_err *err);
 
 #endif

@@ -30,8 +30,8 @@ struct run {
 /** helper_client_open() - start the program @path and send it the @setup message (protocol.h).
  * @cancel_fd is borrowed.
  * Return: 0; -errno. */
-int helper_client_open(struct run *r, const char *path, const json_t *setup, int cancel_fd,
-                       struct sw_err *err);
+[[nodiscard]] int helper_client_open(struct run *r, const char *path, const json_t *setup,
+                                     int cancel_fd, struct sw_err *err);
 /** helper_client_close() - kill the process. Safe after a failed helper_client_open(). */
 void helper_client_close(struct run *r);
 
@@ -49,7 +49,7 @@ struct helper_request {
 /** helper_client_call() - send one request and wait for its result. @out, unless it is NULL,
  * receives the final object; release it with json_decref().
  * Return: 0; the error that swarm-registry reported; SW_E_CANCELED; SW_E_PROTOCOL. */
-int helper_client_call(struct run *r, const struct helper_request *o, json_t **out,
-                       struct sw_err *err);
+[[nodiscard]] int helper_client_call(struct run *r, const struct helper_request *o, json_t **out,
+                                     struct sw_err *err);
 
 #endif

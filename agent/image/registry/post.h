@@ -17,8 +17,8 @@ struct registry_post { /* all copied */
 
 /** registry_post() - the answer has the response's "status", whatever it is, and "retry_after" in
  * seconds. @out is for registry_ask_cancel(). Return: 0; -errno. */
-int registry_post(struct registry_query **out, const struct registry_settings *s,
-                  struct uv_loop_s *loop, const struct registry_post *what, registry_answer *done,
-                  void *arg, struct sw_err *err);
+[[nodiscard]] int registry_post(struct registry_query **out, const struct registry_settings *s,
+                                struct uv_loop_s *loop, const struct registry_post *what,
+                                registry_answer *done, void *arg, struct sw_err *err);
 
 #endif

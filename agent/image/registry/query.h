@@ -34,8 +34,8 @@ struct registry_query {
 /** registry_query_start() - start a copy of @query, which takes over its members, also on failure.
  * @out: may be NULL.
  * Return: 0; SW_E_INVALID if @query->setup is NULL, as after invalid UTF-8; a negative errno. */
-int registry_query_start(struct registry_query **out, const struct registry_settings *s,
-                         struct uv_loop_s *loop, const struct registry_query *query,
-                         struct sw_err *err);
+[[nodiscard]] int registry_query_start(struct registry_query **out,
+                                       const struct registry_settings *s, struct uv_loop_s *loop,
+                                       const struct registry_query *query, struct sw_err *err);
 
 #endif

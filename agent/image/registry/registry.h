@@ -40,8 +40,9 @@ json_t *registry_config_info(const struct registry_settings *s);
  *
  * Return: 0; SW_E_INVALID.
  */
-int registry_remote(struct image_remote *out, const struct registry_settings *s,
-                    const struct image_ref *ref, const char *auth, struct sw_err *err);
+[[nodiscard]] int registry_remote(struct image_remote *out, const struct registry_settings *s,
+                                  const struct image_ref *ref, const char *auth,
+                                  struct sw_err *err);
 
 /** registry_auth_of() - select the credentials for the image @reference from @config, a build's
  * X-Registry-Config header (base64 of {"host": credentials}).
@@ -61,8 +62,8 @@ struct registry_fetch {
 };
 /** registry_fetch() - pull an image for a task or a build.
  * Return: 0; < 0, in which case done() does not run. */
-int registry_fetch(const struct registry_settings *s, struct image_store *images,
-                   const struct registry_fetch *what, struct sw_err *err);
+[[nodiscard]] int registry_fetch(const struct registry_settings *s, struct image_store *images,
+                                 const struct registry_fetch *what, struct sw_err *err);
 
 struct registry_query; /* opaque */
 /** registry_answer() - runs once, on the loop, unless the query is canceled. @answer is borrowed,
@@ -79,22 +80,24 @@ bool registry_query_is_connected(const struct registry_query *a);
 /** registry_login() - check credentials with their registry. @auth is the JSON body of POST /auth.
  * The answer's "identity" is a token to store instead of the password, or "".
  * Return: 0; SW_E_INVALID; -errno. */
-int registry_login(struct registry_query **out, const struct registry_settings *s,
-                   struct uv_loop_s *loop, const char *auth, registry_answer *done, void *arg,
-                   struct sw_err *err);
+[[nodiscard]] int registry_login(struct registry_query **out, const struct registry_settings *s,
+                                 struct uv_loop_s *loop, const char *auth, registry_answer *done,
+                                 void *arg, struct sw_err *err);
 /** registry_describe() - resolve @ref to its digest and platforms. The answer has the format of GET
  * /distribution. @auth is as for registry_remote(); @out may be NULL.
  * Return: 0; SW_E_INVALID; -errno. */
-int registry_describe(struct registry_query **out, const struct registry_settings *s,
-                      struct uv_loop_s *loop, const struct image_ref *ref, const char *auth,
-                      registry_answer *done, void *arg, struct sw_err *err);
+[[nodiscard]] int registry_describe(struct registry_query **out, const struct registry_settings *s,
+                                    struct uv_loop_s *loop, const struct image_ref *ref,
+                                    const char *auth, registry_answer *done, void *arg,
+                                    struct sw_err *err);
 
 /** registry_search() - search the registry @host ("docker.io") for @term. @auth is as for
  * registry_remote(). The answer is an array of at most @limit objects with name, description,
  * star_count, is_official and is_automated, of which only name is always present.
  * Return: 0; SW_E_INVALID; -errno. */
-int registry_search(struct registry_query **out, const struct registry_settings *s,
-                    struct uv_loop_s *loop, const char *host, const char *term, unsigned limit,
-                    const char *auth, registry_answer *done, void *arg, struct sw_err *err);
+[[nodiscard]] int registry_search(struct registry_query **out, const struct registry_settings *s,
+                                  struct uv_loop_s *loop, const char *host, const char *term,
+                                  unsigned limit, const char *auth, registry_answer *done,
+                                  void *arg, struct sw_err *err);
 
 #endif

@@ -31,6 +31,6 @@ struct confine_options {
 };
 
 /** confine() - Return: 0; 1: reported by job_fail(). */
-int confine(const struct confine_options *opt);
+[[nodiscard]] int confine(const struct confine_options *opt);
 
 #endif

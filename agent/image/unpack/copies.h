@@ -13,6 +13,6 @@
  * Return: 0; -errno.
  * syscalls: openat2, open_tree, mount_setattr, move_mount
  */
-int copies_mount(int tree, const char *list, struct sw_err *err);
+[[nodiscard]] int copies_mount(int tree, const char *list, struct sw_err *err);
 
 #endif

@@ -41,9 +41,9 @@ struct frame {
 };
 
 /** frame_write() - blocks. Return: 0 or -errno. */
-int frame_write(int fd, enum frame_type type, const void *payload, size_t len);
+[[nodiscard]] int frame_write(int fd, enum frame_type type, const void *payload, size_t len);
 /** frame_write_data() - write @len bytes as any number of FRAME_DATA. Return: 0 or -errno. */
-int frame_write_data(int fd, const void *data, size_t len);
+[[nodiscard]] int frame_write_data(int fd, const void *data, size_t len);
 
 /* How a reader waits. */
 struct frame_wait {
@@ -52,15 +52,17 @@ struct frame_wait {
 };
 /** frame_await() - blocks until @fd is readable or closed. Return: 0; SW_E_CANCELED;
  * SW_E_DEADLINE. */
-int frame_await(int fd, const struct frame_wait *wait, struct sw_err *err);
+[[nodiscard]] int frame_await(int fd, const struct frame_wait *wait, struct sw_err *err);
 /** frame_read() - blocks; reads exactly one. Return: 0; SW_E_PROTOCOL, also at a premature end;
  * SW_E_CANCELED; SW_E_DEADLINE. */
-int frame_read(int fd, const struct frame_wait *wait, struct frame *out, struct sw_err *err);
+[[nodiscard]] int frame_read(int fd, const struct frame_wait *wait, struct frame *out,
+                             struct sw_err *err);
 /** frame_read_bytes() - exactly @n bytes, the same way. */
-int frame_read_bytes(int fd, const struct frame_wait *wait, void *p, size_t n, struct sw_err *err);
+[[nodiscard]] int frame_read_bytes(int fd, const struct frame_wait *wait, void *p, size_t n,
+                                   struct sw_err *err);
 
 /** frame_write_file() - FRAME_FILE as PACK wants it. Return: 0 or -errno. */
-int frame_write_file(int fd, const char *path, uint64_t size);
+[[nodiscard]] int frame_write_file(int fd, const char *path, uint64_t size);
 /** frame_unpack_file() - Return: the path, inside of @f; NULL: malformed. */
 const char *frame_unpack_file(const struct frame *f, uint64_t *size);
 

@@ -27,7 +27,7 @@ void input_close(struct input *in);
 
 /** input_read() - the next decompressed bytes; @block is valid until the next call.
  * Return: their number; 0 at the end; -1, see input_error(). */
-ssize_t input_read(struct input *in, const void **block);
+[[nodiscard]] ssize_t input_read(struct input *in, const void **block);
 
 /** input_tar() - read the input as a tar. An input of no bytes is a tar without entries.
  * Return: the reader, which belongs to @in; NULL after a failure has been reported. */
@@ -37,18 +37,18 @@ struct archive *input_tar(struct input *in);
  * need not be padded to a whole block; the Docker CLI and umoci write such archives.
  * Return: ARCHIVE_OK; ARCHIVE_EOF; ARCHIVE_FATAL, see input_error(). */
 struct archive_entry;
-int input_next_header(struct input *in, struct archive_entry **entry);
-int input_data(struct input *in, const void **block, size_t *n, int64_t *offset);
+[[nodiscard]] int input_next_header(struct input *in, struct archive_entry **entry);
+[[nodiscard]] int input_data(struct input *in, const void **block, size_t *n, int64_t *offset);
 
 /** input_check_size() - check @bytes of output against the size limit and the compression ratio.
  * Return: 0; -1, see input_error(). */
-int input_check_size(struct input *in, uint64_t bytes);
+[[nodiscard]] int input_check_size(struct input *in, uint64_t bytes);
 /** input_is_empty() - whether the input has ended without a single decompressed byte. */
 bool input_is_empty(const struct input *in);
 /** input_error() - why the last call failed. Borrowed. */
 const char *input_error(const struct input *in);
 /** input_finish() - for INPUT_HASH: read the rest, and get the SHA-256 of the decompressed input.
  * Return: 0; -1 if it exceeds a limit. */
-int input_finish(struct input *in, uint8_t sha256[32]);
+[[nodiscard]] int input_finish(struct input *in, uint8_t sha256[32]);
 
 #endif

@@ -24,7 +24,7 @@ int job_fail(const char *fmt, ...)
     va_start(ap, fmt);
     n = vsnprintf(text, sizeof(text), fmt, ap);
     va_end(ap);
-    frame_write(1, FRAME_ERROR, text, SW_MIN((size_t)n, sizeof(text) - 1));
+    (void)frame_write(1, FRAME_ERROR, text, SW_MIN((size_t)n, sizeof(text) - 1));
     return 1;
 }
 
@@ -44,7 +44,7 @@ void job_alive(const struct job_limits *limits)
     if (now - told_ns < limits->alive_ms * SW_NS_PER_MS)
         return;
     told_ns = now;
-    frame_write(1, FRAME_ALIVE, NULL, 0); /* a reader that went away is met by the next frame */
+    (void)frame_write(1, FRAME_ALIVE, NULL, 0); /* the next frame notices a reader that is gone */
 }
 
 /* Never fails for libarchive, which leaks its buffers after a failed write (3.6): whoever read the

@@ -59,7 +59,7 @@ int job_pack(void)
     if (r == 0 && archive_write_close(a) != ARCHIVE_OK)
         r = job_fail("write the archive: %s", archive_error_string(a));
     if (r == 0)
-        frame_write(1, FRAME_DONE, NULL, 0);
+        r = frame_write(1, FRAME_DONE, NULL, 0) < 0;
     archive_write_free(a);
     return r;
 }

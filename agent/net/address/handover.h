@@ -17,8 +17,8 @@
  * Call it before @ip is added, so that the SYN of each of this node's own connections is seen.
  * Return: 0; an error of nft_run(), for example if the kernel lacks CONFIG_NFT_FWD_NETDEV.
  */
-int address_handover_start(struct sw_ip ip, const struct address_interface *interface,
-                           struct address_mac previous, struct sw_err *err);
+[[nodiscard]] int address_handover_start(struct sw_ip ip, const struct address_interface *interface,
+                                         struct address_mac previous, struct sw_err *err);
 /** address_handover_stop() - delete the rules for @ip, if there are any. */
 void address_handover_stop(struct sw_ip ip);
 

@@ -41,8 +41,8 @@ struct address_interface {
  * If the interface is unusable, the address is removed.
  * Return: 0; SW_E_PRECONDITION with the reason why this node cannot hold the address; -errno.
  */
-int address_interface_apply(const struct address_request *request, struct address_interface *state,
-                            struct sw_err *err);
+[[nodiscard]] int address_interface_apply(const struct address_request *request,
+                                          struct address_interface *state, struct sw_err *err);
 /** address_is_static_host() - true if the machine has @ip permanently and with a full-length prefix. That
  * is how keepalived and the instructions of providers configure a floating address, but DHCP does not. */
 bool address_is_static_host(struct sw_ip ip);

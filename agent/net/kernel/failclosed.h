@@ -50,12 +50,12 @@ enum failclosed_program {
  *
  * Return: a file descriptor, which the caller closes; -errno.
  * syscalls: bpf */
-int failclosed_program_load(enum failclosed_program which, struct sw_err *err);
+[[nodiscard]] int failclosed_program_load(enum failclosed_program which, struct sw_err *err);
 
 /** failclosed_attach_classic() - for a node in a user namespace, which cannot load eBPF: attach a
  * filter to interface @index that drops what @which, FAILCLOSED_FROM or FAILCLOSED_FROM6, always
  * drops. Classic BPF cannot tag packets, so it does not prevent routing. Return: 0 or -errno. */
-int failclosed_attach_classic(struct nlk *nl, int index, enum failclosed_program which,
-                              struct sw_err *err);
+[[nodiscard]] int failclosed_attach_classic(struct nlk *nl, int index,
+                                            enum failclosed_program which, struct sw_err *err);
 
 #endif

@@ -84,6 +84,7 @@ struct kern;
 
 /** kern_firewall_inspect() - describe the host's firewall without changing it. It blocks, so call it
  * from a job. Return: 0; < 0 if the nftables chains cannot be listed. */
-int kern_firewall_inspect(struct kern *k, struct firewall_report *out, struct sw_err *err);
+[[nodiscard]] int kern_firewall_inspect(struct kern *k, struct firewall_report *out,
+                                        struct sw_err *err);
 
 #endif

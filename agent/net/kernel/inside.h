@@ -9,12 +9,12 @@
 
 /** inside_sysctls() - before the interfaces are made. @mesh: one of them is on the ingress network.
  * Return: 0 or -errno. */
-int inside_sysctls(const struct net_attach *a, bool mesh, struct sw_err *err);
+[[nodiscard]] int inside_sysctls(const struct net_attach *a, bool mesh, struct sw_err *err);
 
 /** inside_links() - loopback, addresses, routes, and the sysctls of @a for new interfaces; safe to
  * repeat. Return: 0; SW_E_INVALID for an unknown sysctl; -errno. */
-int inside_links(struct kern *k, struct kern_cont *c, const struct net_attach *a,
-                 struct sw_err *err);
+[[nodiscard]] int inside_links(struct kern *k, struct kern_cont *c, const struct net_attach *a,
+                               struct sw_err *err);
 
 /** inside_zones() - install rules_return_zones() if the container is on the ingress network. A failure
  * is only logged, because most clients do not depend on them. */
@@ -22,12 +22,12 @@ void inside_zones(struct kern *k, const struct kern_cont *c, const struct net_at
 
 /** inside_rules() - replace the container's rules, except those of the resolver. Return: 0 or
  * -errno, after which it is dirty. */
-int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err);
+[[nodiscard]] int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err);
 
 /** inside_resolver() - sockets at 127.0.0.11 and the rules that lead port 53 to them.
  * @fds: returned: UDP, listening TCP, and one for the container's own nameservers.
  * Return: 0 or -errno. */
-int inside_resolver(struct kern *k, int fds[NETD_DNS_FDS], struct sw_err *err);
+[[nodiscard]] int inside_resolver(struct kern *k, int fds[NETD_DNS_FDS], struct sw_err *err);
 
 /* A change of a network: its entries before and after, as far as they may differ. */
 struct inside_delta {
@@ -42,6 +42,6 @@ const struct inside_delta *inside_delta_of(const struct inside_delta *d, size_t 
 
 /** inside_repair() - call inside_rules() in the namespace of every dirty container. Return: 0 or the
  * first failure. */
-int inside_repair(struct kern *k, struct sw_err *err);
+[[nodiscard]] int inside_repair(struct kern *k, struct sw_err *err);
 
 #endif

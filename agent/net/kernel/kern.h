@@ -222,13 +222,13 @@ struct kern {
 };
 
 /** kern_new() - open sockets, make or find egress bridge; see net_new(). Return: 0 or negative. */
-int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err);
+[[nodiscard]] int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err);
 void kern_free(struct kern *k); /* leaves the kernel as it is */
 
 /** kern_identity() - who this node is; measures the underlay. Networks are remade as needed by the
  * next kern_apply(). Return: 0 or negative. */
-int kern_identity(struct kern *k, uint64_t node_key, const struct sw_ip *addr, uint16_t port,
-                  struct sw_err *err);
+[[nodiscard]] int kern_identity(struct kern *k, uint64_t node_key, const struct sw_ip *addr,
+                                uint16_t port, struct sw_err *err);
 
 /**
  * kern_apply() - apply changes of the networks' tables
@@ -238,8 +238,8 @@ int kern_identity(struct kern *k, uint64_t node_key, const struct sw_ip *addr, u
  * Every network is tried. Return: 0, or the first failure. Something is then dirty, or a network
  * needs a complete copy.
  */
-int kern_apply(struct kern *k, Swarm__V1__NetworkTableDiff *const *diffs, size_t n,
-               struct sw_err *err);
+[[nodiscard]] int kern_apply(struct kern *k, Swarm__V1__NetworkTableDiff *const *diffs, size_t n,
+                             struct sw_err *err);
 
 enum kern_reach {
     KERN_REACHABLE,
@@ -249,13 +249,13 @@ enum kern_reach {
 
 /** kern_silence() - exclude the endpoints on each of the @n @nodes from load balancing, or include
  * them again, as its element of @reach says. Return: as kern_apply(). */
-int kern_silence(struct kern *k, const uint64_t *nodes, const enum kern_reach *reach, size_t n,
-                 struct sw_err *err);
+[[nodiscard]] int kern_silence(struct kern *k, const uint64_t *nodes, const enum kern_reach *reach,
+                               size_t n, struct sw_err *err);
 /** kern_reset_nodes() - the first @n_unreachable of @nodes have been silent for some time, and the
  * @n_returned that follow them answer again. Connections to an unreachable node are reset once it is
  * also declared down. Return: as kern_apply(). */
-int kern_reset_nodes(struct kern *k, const uint64_t *nodes, size_t n_unreachable, size_t n_returned,
-                     struct sw_err *err);
+[[nodiscard]] int kern_reset_nodes(struct kern *k, const uint64_t *nodes, size_t n_unreachable,
+                                   size_t n_returned, struct sw_err *err);
 /** kern_reset_due_ns() - the monotonic time at which to call kern_reset_run(); INT64_MAX: never. Any
  * call that changes a network may bring it forward. */
 int64_t kern_reset_due_ns(const struct kern *k);
@@ -263,13 +263,13 @@ int64_t kern_reset_due_ns(const struct kern *k);
 void kern_reset_run(struct kern *k);
 /** kern_net_needs_copy() - record that a change of network @key was lost. */
 void kern_net_needs_copy(struct kern *k, uint64_t key);
-int kern_remove(struct kern *k, uint64_t key, struct sw_err *err);
+[[nodiscard]] int kern_remove(struct kern *k, uint64_t key, struct sw_err *err);
 /** kern_repair() - build everything dirty anew. Return: 0 or the first failure. */
-int kern_repair(struct kern *k, struct sw_err *err);
+[[nodiscard]] int kern_repair(struct kern *k, struct sw_err *err);
 /** kern_hold() - leave the node's rules as the last swarmd left them until kern_release(): building
  * them anew without all adopted containers would unpublish the ports of the missing. */
 void kern_hold(struct kern *k);
-int kern_release(struct kern *k, struct sw_err *err);
+[[nodiscard]] int kern_release(struct kern *k, struct sw_err *err);
 struct kern_net *kern_net_find(const struct kern *k, uint64_t key);
 
 /** kern_firewall() - add or remove swarmd's rules in the iptables FORWARD chain, and log other
@@ -283,11 +283,11 @@ bool kern_ruleset_check(struct kern *k);
 /** kern_routing_check() - restore the routes and routing rules of the ingress network, or delete
  * the rules if its gateway link is gone. Call it periodically and when the host's routing rules
  * change. Return: 0; -errno, after which kern_repair() tries again. */
-int kern_routing_check(struct kern *k, struct sw_err *err);
+[[nodiscard]] int kern_routing_check(struct kern *k, struct sw_err *err);
 
 /** kern_sweep() - remove links of ours that nothing known accounts for: what is left of containers
  * that died, and of networks when @networks. Return: 0 or negative. */
-int kern_sweep(struct kern *k, bool networks, struct sw_err *err);
+[[nodiscard]] int kern_sweep(struct kern *k, bool networks, struct sw_err *err);
 
 /* A container as wanted. Everything borrowed for the call, but @ns. */
 struct kern_spec {
@@ -296,13 +296,14 @@ struct kern_spec {
     bool adopt; /* it may have some or all already */
 };
 /** kern_attach() - see net_attach(). Return: 0; SW_E_NOT_FOUND: a network is not known; others. */
-int kern_attach(struct kern *k, struct kern_spec *s, struct kern_cont **out, struct sw_err *err);
+[[nodiscard]] int kern_attach(struct kern *k, struct kern_spec *s, struct kern_cont **out,
+                              struct sw_err *err);
 /** kern_change() - see net_change(). Return: 0; SW_E_NOT_FOUND; another negative code, after
  * restoring the previous list of networks. */
-int kern_change(struct kern *k, const struct net_attach *a, struct kern_cont **out,
-                struct sw_err *err);
+[[nodiscard]] int kern_change(struct kern *k, const struct net_attach *a, struct kern_cont **out,
+                              struct sw_err *err);
 /** kern_let_route() - see net_let_route(). Return: 0 or negative. */
-int kern_let_route(struct kern *k, const char *id, struct sw_err *err);
+[[nodiscard]] int kern_let_route(struct kern *k, const char *id, struct sw_err *err);
 /** kern_detach() - release the ports and addresses of containers and set their veth pairs down.
  * Unknown ids are ignored. The pairs exist until their namespace is destroyed, the container is
  * attached again or kern_delete_links() is called. */
@@ -315,16 +316,17 @@ struct kern_cont *kern_cont_find(const struct kern *k, const char *id);
 /** kern_resolver() - open the sockets of a container's resolver and install the DNAT rules for
  * them. @fds is returned: the UDP and TCP listeners, then a UDP and a TCP socket for queries to
  * the container's own name servers. Return: 0 or negative. */
-int kern_resolver(struct kern *k, const char *id, int fds[NETD_DNS_FDS], struct sw_err *err);
+[[nodiscard]] int kern_resolver(struct kern *k, const char *id, int fds[NETD_DNS_FDS],
+                                struct sw_err *err);
 
 /** kern_taps() - @n queues of an encrypted network's TAP. Return: 0; SW_E_NOT_FOUND; negative. */
-int kern_taps(struct kern *k, uint64_t key, size_t n, int *fds, struct sw_err *err);
+[[nodiscard]] int kern_taps(struct kern *k, uint64_t key, size_t n, int *fds, struct sw_err *err);
 
 /** kern_counters() - of a container's interfaces. Return: how many. */
 size_t kern_counters(struct kern *k, const char *id, struct net_counters *out, size_t max);
 
 /** kern_purge() - remove the overlay networks. With @egress_too, remove everything; only
  * kern_free() may follow. Return: 0 or the first failure; all is tried. */
-int kern_purge(struct kern *k, bool egress_too, struct sw_err *err);
+[[nodiscard]] int kern_purge(struct kern *k, bool egress_too, struct sw_err *err);
 
 #endif

@@ -28,16 +28,16 @@ bool name_is_egress(const char *name);
 
 /* overlay.c */
 /** overlay_ns() - create or reopen the overlay namespace and its netlink socket. */
-int overlay_ns(struct kern *k, struct sw_err *err);
+[[nodiscard]] int overlay_ns(struct kern *k, struct sw_err *err);
 /** overlay_nft() - run an nftables transaction in the overlay namespace, from any namespace. */
-int overlay_nft(struct kern *k, const struct sw_buf *text, struct sw_err *err);
+[[nodiscard]] int overlay_nft(struct kern *k, const struct sw_buf *text, struct sw_err *err);
 /** overlay_bypass_br_netfilter() - keep bridged frames away from the IP rules. Loading the module
  * br_netfilter undoes this, so call it periodically. */
 void overlay_bypass_br_netfilter(struct kern *k);
 /** overlay_apply() - make the bridge, the uplink and their entries follow the change from @old,
  * which may be NULL, to @t. n->t is still the previous table, or NULL. Sets n->dirty on failure. */
-int overlay_apply(struct kern *k, struct kern_net *n, const struct table *old,
-                  const struct table *t, struct sw_err *err);
+[[nodiscard]] int overlay_apply(struct kern *k, struct kern_net *n, const struct table *old,
+                                const struct table *t, struct sw_err *err);
 /** overlay_neighbor() - queue the addition or removal of the neighbor entries of @addr. */
 void overlay_neighbor(struct kern *k, const struct kern_net *n, const struct table *t,
                       uint32_t addr, bool put);
@@ -53,7 +53,8 @@ uint32_t overlay_bridge_addr(const struct table *t); /* the bridge's MAC is deri
  * IPv4 packets. */
 uint32_t overlay_ingress_mtu4(const struct kern *k, const struct table *t);
 /** overlay_bridge() - create or find the bridge n->bridge and set its MTU to n->mtu. */
-int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
+[[nodiscard]] int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t,
+                                 struct sw_err *err);
 
 /* flood.c: multicast and broadcast */
 /** flood_prepare() - install the rules that the uplink of @t needs. Return: the kind of bridge port
@@ -68,29 +69,31 @@ void flood_forget(struct kern_net *n); /* frees the counts and leaves the kernel
 
 /* local_link.c: local networks */
 /** local_apply() - like overlay_apply(), for a local network: its bridge and its gateway link. */
-int local_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
+[[nodiscard]] int local_apply(struct kern *k, struct kern_net *n, const struct table *t,
+                              struct sw_err *err);
 /** leg_add() - create the gateway link of the local or ingress network @n, with @port in its
  * bridge. The node's end stays down, and is described in @out. */
-int leg_add(struct kern *k, const struct kern_net *n, const struct table *t, const char *port,
-            struct link_info *out, struct sw_err *err);
+[[nodiscard]] int leg_add(struct kern *k, const struct kern_net *n, const struct table *t,
+                          const char *port, struct link_info *out, struct sw_err *err);
 void local_text(struct sw_buf *b, const struct table *t, bool add);
 /** local_admit() - add or remove the node's rules for one local network. After a failure all rules
  * are marked for rebuilding. */
 void local_admit(struct kern *k, const struct table *t, bool add);
 
 /* mesh.c: the gateway link of the ingress network, and the node's rules */
-int mesh_leg(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
+[[nodiscard]] int mesh_leg(struct kern *k, struct kern_net *n, const struct table *t,
+                           struct sw_err *err);
 void mesh_leg_delete(struct kern *k, struct kern_net *n);
 /** mesh_rules() - update the rules from table @old to @new, or rebuild them from the index of
  * k->mesh if k->node_dirty is set. */
-int mesh_rules(struct kern *k, const struct table *old, const struct table *new,
-               struct sw_err *err);
+[[nodiscard]] int mesh_rules(struct kern *k, const struct table *old, const struct table *new,
+                             struct sw_err *err);
 /** mesh_forward_ip6() - enable IPv6 forwarding if a port is published on IPv6. It stays off until
  * then, because it changes how the host treats router advertisements. */
-int mesh_forward_ip6(struct kern *k, struct sw_err *err);
+[[nodiscard]] int mesh_forward_ip6(struct kern *k, struct sw_err *err);
 /** mesh_isolate() - keep tasks of other nodes from reaching this node's tasks on the ingress network.
  * @d is the change of that network, or NULL. */
-int mesh_isolate(struct kern *k, const struct inside_delta *d, struct sw_err *err);
+[[nodiscard]] int mesh_isolate(struct kern *k, const struct inside_delta *d, struct sw_err *err);
 
 /* mesh_redirect.c: works from any namespace. A failure is logged, and the bridge then forwards the
  * frames. syscalls: bpf */
@@ -107,7 +110,8 @@ void mesh_redirect_free(struct mesh_redirect *m); /* leaves the filters in place
 /* vip.c */
 /** vip_update() - apply the @n changes in @d to the VIPs, and add the networks that have no rules
  * yet. After a failure everything is rebuilt by the next call. */
-int vip_update(struct kern *k, const struct inside_delta *d, size_t n, struct sw_err *err);
+[[nodiscard]] int vip_update(struct kern *k, const struct inside_delta *d, size_t n,
+                             struct sw_err *err);
 void vip_remove_network(struct kern *k, struct kern_net *n); /* call before its bridge is deleted */
 /** vip_delete_routing() - delete the routing rules of the bridge with the interface index @bridge,
  * if it has any. Its routes are deleted with it. A failure is logged. */
@@ -119,10 +123,11 @@ uint16_t vip_zone(const struct kern_net *n);
 /** guard_apply() - update which nodes may send to the kernel's VXLAN port. The indexes contain the
  * changes @d already; kern_net.t does not. After a failure the caller must not bring up an
  * unencrypted network. */
-int guard_apply(struct kern *k, const struct inside_delta *d, size_t n, struct sw_err *err);
+[[nodiscard]] int guard_apply(struct kern *k, const struct inside_delta *d, size_t n,
+                              struct sw_err *err);
 /** guard_sweep() - remove a table that an earlier swarmd has left, unless a network needs it. Call it
  * when the VXLAN devices of unknown networks are gone. */
-int guard_sweep(struct kern *k, struct sw_err *err);
+[[nodiscard]] int guard_sweep(struct kern *k, struct sw_err *err);
 void guard_fini(struct kern *k);   /* leaves the rules in place */
 void guard_forget(struct kern *k); /* call when its table was removed */
 
@@ -136,60 +141,64 @@ void failclosed_link(struct kern *k, int index, enum failclosed_program in);
 enum failclosed_program failclosed_gateway_program(const struct table *t);
 /** failclosed_update() - update swarm_pass after the other tables changed, so that it passes only
  * traffic that they filter. */
-int failclosed_update(struct kern *k, struct sw_err *err);
+[[nodiscard]] int failclosed_update(struct kern *k, struct sw_err *err);
 void failclosed_forget(struct kern *k); /* call when its table was removed */
 
 /* antispoof.c */
 /** antispoof_admit() - restrict the source addresses that @c may use on its bridge ports. Works
  * from any namespace. Also returns 0 if the kernel has no nftables bridge family. */
-int antispoof_admit(struct kern *k, const struct kern_cont *c, struct sw_err *err);
+[[nodiscard]] int antispoof_admit(struct kern *k, const struct kern_cont *c, struct sw_err *err);
 /** antispoof_build() - rebuild the rules for all containers, if a rebuild is due. */
-int antispoof_build(struct kern *k, struct sw_err *err);
+[[nodiscard]] int antispoof_build(struct kern *k, struct sw_err *err);
 
 /** probe_container_rules() - try the rules that a container needs in a temporary namespace. The thread
  * is in the node's namespace. Return: 0 or negative. */
-int probe_container_rules(const struct kern *k, struct sw_err *err);
+[[nodiscard]] int probe_container_rules(const struct kern *k, struct sw_err *err);
 /* false for a router's port, or one without rules */
 bool antispoof_is_fixed(const struct link_info *port);
 
 /* egress.c */
-int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err);
+[[nodiscard]] int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err);
 /** egress_link() - configure the node's end of the egress link of @c, which has @name and
  * @index. */
-int egress_link(struct kern *k, const struct kern_cont *c, const char *name, int index,
-                struct sw_err *err);
+[[nodiscard]] int egress_link(struct kern *k, const struct kern_cont *c, const char *name,
+                              int index, struct sw_err *err);
 /** egress_link_sysctls() - set the IPv4 sysctls of the node's end of a link to containers. */
-int egress_link_sysctls(const char *name, struct sw_err *err);
+[[nodiscard]] int egress_link_sysctls(const char *name, struct sw_err *err);
 /** egress_open() - set the sysctls "forwarding" and "route_localnet" on all interfaces that lead to
  * containers. They may be on only while the nftables rules are installed. */
 void egress_open(struct kern *k, bool on);
 /** egress_addr_choose() - give @c an egress address unless it has one. Call it before new ports get
  * their names. Return: 0; SW_E_EXHAUSTED; SW_E_PRECONDITION if the egress link would hide an address
  * of an overlay. */
-int egress_addr_choose(struct kern *k, struct kern_cont *c, struct sw_err *err);
+[[nodiscard]] int egress_addr_choose(struct kern *k, struct kern_cont *c, struct sw_err *err);
 /** egress_default_bridge_range() - the range of the default bridge network, whose containers can
  * reach each other: the upper half of the bridge's subnet. */
 struct sw_prefix egress_default_bridge_range(const struct kern *k);
 /** egress_ports_choose() - choose the host port of every port that @c publishes. Return: 0;
  * SW_E_CONFLICT; SW_E_EXHAUSTED; SW_E_UNSUPPORTED. */
-int egress_ports_choose(struct kern *k, struct kern_cont *c, bool adopt, struct sw_err *err);
+[[nodiscard]] int egress_ports_choose(struct kern *k, struct kern_cont *c, bool adopt,
+                                      struct sw_err *err);
 void egress_ports_text(struct sw_buf *b, const struct kern_cont *c, bool add);
 
 /* forwarding.c; the thread is in the node's namespace. Functions that return int return 0 or
  * -errno. */
 enum forwarding_family { FORWARDING_IP4 = 1, FORWARDING_IP6 = 2 };
 /** forwarding_init() - read the record on the node's @bridge, then prepare IPv4. */
-int forwarding_init(struct kern *k, const struct link_info *bridge, struct sw_err *err);
+[[nodiscard]] int forwarding_init(struct kern *k, const struct link_info *bridge,
+                                  struct sw_err *err);
 /** forwarding_prepare() - containers need forwarding; call before the rules of @family are
  * built. */
-int forwarding_prepare(struct kern *k, enum forwarding_family family, struct sw_err *err);
+[[nodiscard]] int forwarding_prepare(struct kern *k, enum forwarding_family family,
+                                     struct sw_err *err);
 /** forwarding_is_restricted() - whether the rules must drop traffic that is not a container's. */
 bool forwarding_is_restricted(const struct kern *k, enum forwarding_family family);
 /** forwarding_enable() - call after the rules of @family were installed. */
-int forwarding_enable(struct kern *k, enum forwarding_family family, struct sw_err *err);
+[[nodiscard]] int forwarding_enable(struct kern *k, enum forwarding_family family,
+                                    struct sw_err *err);
 /** forwarding_restore() - disable what swarmd enabled and restricted; call before the rules and the
  * bridge are removed. */
-int forwarding_restore(struct kern *k, struct sw_err *err);
+[[nodiscard]] int forwarding_restore(struct kern *k, struct sw_err *err);
 
 /* ruleset_check.c */
 /** ruleset_check_note() - record that a table was just installed, or removed if @wanted is
@@ -201,11 +210,12 @@ bool ruleset_check_is_missing(const struct kern *k, enum kern_rules which);
 /* refuse.c */
 /** refuse_apply() - follow the change from @old, which may be NULL, to @t. Call it after the bridge's
  * other entries have been changed. */
-int refuse_apply(struct kern *k, struct kern_net *n, const struct table *old, const struct table *t,
-                 struct sw_err *err);
+[[nodiscard]] int refuse_apply(struct kern *k, struct kern_net *n, const struct table *old,
+                               const struct table *t, struct sw_err *err);
 /** refuse_restore() - read the state from the kernel and write all entries again. @all lists all
  * owners. */
-int refuse_restore(struct kern *k, struct kern_net *n, const struct table *all, struct sw_err *err);
+[[nodiscard]] int refuse_restore(struct kern *k, struct kern_net *n, const struct table *all,
+                                 struct sw_err *err);
 bool refuse_has(const struct kern_net *n, uint32_t addr);
 /** refuse_can_probe() - create the port that sends probes, unless it exists. */
 bool refuse_can_probe(struct kern *k, struct kern_net *n);
@@ -254,11 +264,12 @@ void flush_published(struct kern *k); /* call after all rules were rebuilt */
 /* macvlan.c: macvlan, ipvlan */
 /** macvlan_apply() - like overlay_apply(). Return: 0; SW_E_UNSUPPORTED if the kernel lacks the
  * driver; another negative code. */
-int macvlan_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
+[[nodiscard]] int macvlan_apply(struct kern *k, struct kern_net *n, const struct table *t,
+                                struct sw_err *err);
 /** macvlan_link() - create the container's link unless it exists. The thread is in the container's
  * namespace. With ipvlan, @mac is overwritten with the parent's MAC. */
-int macvlan_link(struct kern *k, const struct kern_cont *c, const struct kern_port *p,
-                 uint8_t mac[6], struct sw_err *err);
+[[nodiscard]] int macvlan_link(struct kern *k, const struct kern_cont *c, const struct kern_port *p,
+                               uint8_t mac[6], struct sw_err *err);
 /** macvlan_unlink() - delete the link of @p, if it was created. A failure is logged. */
 void macvlan_unlink(const struct kern *k, const struct kern_cont *c, struct kern_port *p);
 static inline bool net_is_macvlan(const struct kern_net *n)
@@ -280,26 +291,26 @@ void kern_firewall_link(const char *link, bool add);
 /* return_bpf.c */
 /** return_bpf_attach() - attach the filters to interface @index of the thread's network namespace,
  * replacing earlier ones. */
-int return_bpf_attach(int index, struct sw_err *err);
+[[nodiscard]] int return_bpf_attach(int index, struct sw_err *err);
 
 /* readopt.c */
 /** readopt_links() - read the interface names and addresses of an adopted container. The thread is
  * in the container's namespace. */
-int readopt_links(struct kern *k, struct kern_cont *c, struct sw_err *err);
+[[nodiscard]] int readopt_links(struct kern *k, struct kern_cont *c, struct sw_err *err);
 
 /* choose.c */
 /** choose_egress() - whether the container gets an egress link. */
 bool choose_egress(const struct kern_cont *c, const struct net_attach *a);
 /** choose_names() - name the interfaces that have no name yet. Return: 0; SW_E_INVALID if a requested
  * name is in use. */
-int choose_names(struct kern_cont *c, struct sw_err *err);
+[[nodiscard]] int choose_names(struct kern_cont *c, struct sw_err *err);
 /** choose_name_is_used() - whether one of the interfaces of @c has @name. */
 bool choose_name_is_used(const struct kern_cont *c, const char *name);
 /** choose_addr() - on a local network, check the static addresses of @p and allocate its IPv4
  * address. Return: 0; SW_E_INVALID if a static address is outside the subnets; SW_E_FORBIDDEN if it
  * is in use; SW_E_EXHAUSTED; -ENOMEM. */
-int choose_addr(const struct kern *k, struct kern_port *p, const struct net_attach *a,
-                struct sw_err *err);
+[[nodiscard]] int choose_addr(const struct kern *k, struct kern_port *p, const struct net_attach *a,
+                              struct sw_err *err);
 /** choose_mac() - @asked, or the MAC derived from @addr if @asked is all zero. */
 void choose_mac(const uint8_t asked[6], uint32_t addr, uint8_t out[6]);
 /** choose_fill_result() - fill in c->result. */
@@ -319,7 +330,8 @@ uint32_t kern_cont_addr(const struct kern_cont *c);
 /* port_modes.c; a @family is NET_IP4 or NET_IP6 */
 /** port_modes_choose() - apply the default host address and the gateway modes of the container's
  * networks to its published ports. Return: 0; SW_E_UNSUPPORTED. */
-int port_modes_choose(struct kern_cont *c, const struct net_attach *a, struct sw_err *err);
+[[nodiscard]] int port_modes_choose(struct kern_cont *c, const struct net_attach *a,
+                                    struct sw_err *err);
 /** port_modes_direct() - the interface at whose own address of @family other hosts may reach the
  * published ports, or NULL. */
 const struct kern_port *port_modes_direct(const struct kern_cont *c, enum net_family family);
@@ -342,21 +354,22 @@ struct sysctls sysctls_of(const struct kern_cont *c, const struct net_attach *a,
 enum net_ip6 sysctls_ip6(struct sysctls of, const char *link, enum net_ip6 otherwise);
 /** sysctls_write() - write those for @link. The thread is in the container's namespace. Return: 0;
  * SW_E_INVALID for one that is malformed or unknown; -errno. */
-int sysctls_write(struct sysctls of, const char *link, struct sw_err *err);
+[[nodiscard]] int sysctls_write(struct sysctls of, const char *link, struct sw_err *err);
 /** sysctls_check_links() - Return: 0; SW_E_INVALID if a sysctl names an interface that @c lacks. */
-int sysctls_check_links(const struct kern_cont *c, const struct net_attach *a, struct sw_err *err);
+[[nodiscard]] int sysctls_check_links(const struct kern_cont *c, const struct net_attach *a,
+                                      struct sw_err *err);
 
 /* attach.c */
 /** attach_port() - initialize @p and take a reference to its network. Return: 0; SW_E_NOT_FOUND;
  * SW_E_UNAVAILABLE. */
-int attach_port(const struct kern *k, struct kern_port *p, const struct net_attachment *a,
-                struct sw_err *err);
+[[nodiscard]] int attach_port(const struct kern *k, struct kern_port *p,
+                              const struct net_attachment *a, struct sw_err *err);
 /** attach_inside() - create the container's missing links, addresses, routes and rules. With
  * @adopt, existing links are kept. The thread is in the container's namespace. */
-int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *a, bool adopt,
-                  struct sw_err *err);
+[[nodiscard]] int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *a,
+                                bool adopt, struct sw_err *err);
 /** attach_texts() - generate the container's resolv.conf and hosts file. Return: 0 or -ENOMEM. */
-int attach_texts(struct kern_cont *c, const struct net_attach *a, struct sw_err *err);
+[[nodiscard]] int attach_texts(struct kern_cont *c, const struct net_attach *a, struct sw_err *err);
 void kern_cont_free(struct kern_cont *c);
 /* call before a purge removes the networks */
 void kern_cont_forget(struct kern *k, bool egress_too);
@@ -364,8 +377,9 @@ void kern_cont_forget(struct kern *k, bool egress_too);
 /* kern.c */
 void kern_net_release(struct kern *k, struct kern_net *n); /* drop one reference */
 /* Does nothing for an empty @text, but fails if it is empty because an allocation has failed. */
-int kern_nft(struct kern *k, struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err);
+[[nodiscard]] int kern_nft(struct kern *k, struct nft_ctx *c, const struct sw_buf *text,
+                           struct sw_err *err);
 /** kern_nft_here() - kern_nft() in the namespace that the thread is in. */
-int kern_nft_here(struct kern *k, const struct sw_buf *text, struct sw_err *err);
+[[nodiscard]] int kern_nft_here(struct kern *k, const struct sw_buf *text, struct sw_err *err);
 
 #endif

@@ -46,7 +46,7 @@
 /** tc_bpf_load() - load the @n instructions at @insns into the kernel.
  * Return: a file descriptor, which the caller closes; -errno.
  * syscalls: bpf */
-int tc_bpf_load(const struct bpf_insn *insns, size_t n, struct sw_err *err);
+[[nodiscard]] int tc_bpf_load(const struct bpf_insn *insns, size_t n, struct sw_err *err);
 
 /**
  * tc_bpf_attach() - attach filters to interface @index, replacing earlier ones
@@ -58,11 +58,11 @@ int tc_bpf_load(const struct bpf_insn *insns, size_t n, struct sw_err *err);
  * Return: 0 or -errno.
  * Source: tc-bpf(8).
  */
-int tc_bpf_attach(struct nlk *nl, int index, int in, int out, struct sw_err *err);
+[[nodiscard]] int tc_bpf_attach(struct nlk *nl, int index, int in, int out, struct sw_err *err);
 
 /** tc_bpf_attach_classic() - likewise, with the @n borrowed classic BPF instructions at @in for
  * received packets. That is permitted in a user namespace. Return: 0 or -errno. */
-int tc_bpf_attach_classic(struct nlk *nl, int index, const struct sock_filter *in, uint16_t n,
-                          struct sw_err *err);
+[[nodiscard]] int tc_bpf_attach_classic(struct nlk *nl, int index, const struct sock_filter *in,
+                                        uint16_t n, struct sw_err *err);
 
 #endif

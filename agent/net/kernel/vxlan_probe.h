@@ -40,7 +40,7 @@ struct vxlan_probe {
  * There may be none. Call it in a job of @k, which is not used afterwards.
  * @out: returned; release with vxlan_probe_free()
  * Return: 0; -errno. */
-int vxlan_probe_new(struct vxlan_probe **out, struct kern *k, struct sw_err *err);
+[[nodiscard]] int vxlan_probe_new(struct vxlan_probe **out, struct kern *k, struct sw_err *err);
 
 /** vxlan_probe_run() - send the probes and set the member "answered" of the peers. Blocks for up to
  * 1.5 seconds; any thread may call it, once. */

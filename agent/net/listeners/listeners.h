@@ -49,6 +49,6 @@ void listeners_rules(struct kern *k, bool rebuilt, struct sw_buf *b);
 uint64_t listeners_interval_ms(const struct listeners *l);
 /** listeners_check() - follow the listeners that have stopped or started again. @now_s is the
  * monotonic clock. Return: 0, or the error of nftables; kern_repair() then rebuilds the rules. */
-int listeners_check(struct kern *k, int64_t now_s, struct sw_err *err);
+[[nodiscard]] int listeners_check(struct kern *k, int64_t now_s, struct sw_err *err);
 
 #endif

@@ -31,10 +31,12 @@ struct net_defaults {       /* all zero: nothing is configured */
 };
 
 /** net_defaults_set_bridge() - parse --bip, such as "10.9.0.1/24". Return: 0 or SW_E_INVALID. */
-int net_defaults_set_bridge(struct net_defaults *d, const char *text, struct sw_err *err);
+[[nodiscard]] int net_defaults_set_bridge(struct net_defaults *d, const char *text,
+                                          struct sw_err *err);
 /** net_defaults_add_pool() - parse an address pool, such as "base=10.10.0.0/16,size=24". Return: 0
  * or SW_E_INVALID. */
-int net_defaults_add_pool(struct net_defaults *d, const char *text, struct sw_err *err);
+[[nodiscard]] int net_defaults_add_pool(struct net_defaults *d, const char *text,
+                                        struct sw_err *err);
 /** net_defaults_pools() - the configured pools, or the built-in ones if there are none or @d is
  * NULL. @out borrows from @d. Return: the number of pools. */
 size_t net_defaults_pools(const struct net_defaults *d, const struct net_pool **out);

@@ -40,13 +40,13 @@ struct local_options {
 /** local_options_read() - parse the options of the local network @t. @out is also valid after a
  * failure, with the defaults for the options that were not read.
  * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED for an option of Docker that is not implemented. */
-int local_options_read(const Swarm__V1__NetworkTable *t, struct local_options *out,
-                       struct sw_err *err);
+[[nodiscard]] int local_options_read(const Swarm__V1__NetworkTable *t, struct local_options *out,
+                                     struct sw_err *err);
 
 /** local_options_bool() - parse the driver option @name. *@value is unchanged if it is not set.
  * Return: 0; SW_E_INVALID. */
-int local_options_bool(const Swarm__V1__LocalNetwork *l, const char *name, bool *value,
-                       struct sw_err *err);
+[[nodiscard]] int local_options_bool(const Swarm__V1__LocalNetwork *l, const char *name,
+                                     bool *value, struct sw_err *err);
 
 /** local_options_has_direct_ports() - whether other hosts may reach the published ports of a
  * container at its address of the family @f, which is a member of @o. */

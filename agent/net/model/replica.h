@@ -44,11 +44,11 @@ SW_DEFINE_CLEANUP(replica_free, struct replica *);
  * Return: 0; SW_E_CONFLICT if @d does not follow from the stored version, or changes a subnet
  * outside of a complete copy; SW_E_INVALID (see table_check_diff()).
  */
-int replica_apply_table(struct replica *r, const Swarm__V1__NetworkTableDiff *d,
-                        struct sw_err *err);
+[[nodiscard]] int replica_apply_table(struct replica *r, const Swarm__V1__NetworkTableDiff *d,
+                                      struct sw_err *err);
 /** replica_apply_keys() - the same for a replica from replica_new_keys(). */
-int replica_apply_keys(struct replica *r, const Swarm__V1__DataPlaneKeysDiff *d,
-                       struct sw_err *err);
+[[nodiscard]] int replica_apply_keys(struct replica *r, const Swarm__V1__DataPlaneKeysDiff *d,
+                                     struct sw_err *err);
 
 /** replica_settings() - the NetworkTable or DataPlaneKeys without its entries. Borrowed until the
  * next change. Return: NULL until the first complete copy is finished. */
@@ -67,7 +67,7 @@ void replica_each(const struct replica *r, enum replica_list list,
                   void (*visit)(void *arg, const void *entry), void *arg);
 /** replica_encode() - append the whole NetworkTable or DataPlaneKeys to @out. There must be
  * settings. Return: 0 or -ENOMEM. */
-int replica_encode(const struct replica *r, struct sw_buf *out);
+[[nodiscard]] int replica_encode(const struct replica *r, struct sw_buf *out);
 
 /** replica_has_unread() - whether replica_read() has something for @reader. */
 bool replica_has_unread(const struct replica *r, enum replica_reader reader);
@@ -79,7 +79,8 @@ bool replica_is_rewound(const struct replica *r, enum replica_reader reader);
  *
  * Call only if replica_has_unread(). Return: 0; -ENOMEM, after which the reader is rewound.
  */
-int replica_read(struct replica *r, enum replica_reader reader, size_t max, struct sw_buf *out);
+[[nodiscard]] int replica_read(struct replica *r, enum replica_reader reader, size_t max,
+                               struct sw_buf *out);
 /** replica_skip() - mark everything as read, for a reader that used replica_encode(). */
 void replica_skip(struct replica *r, enum replica_reader reader);
 /** replica_rewind() - let @reader begin again with a complete copy. Until it reads, no changes are

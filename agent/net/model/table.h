@@ -130,11 +130,12 @@ struct table {
 /** table_check_diff() - check the @settings of a network, and the entries of @d against them.
  * Return: 0; SW_E_INVALID for an invalid subnet, VNI or MTU, an address outside of the subnets, or
  * an endpoint without a task_id. */
-int table_check_diff(const Swarm__V1__NetworkTable *settings, const Swarm__V1__NetworkTableDiff *d,
-                     struct sw_err *err);
+[[nodiscard]] int table_check_diff(const Swarm__V1__NetworkTable *settings,
+                                   const Swarm__V1__NetworkTableDiff *d, struct sw_err *err);
 /** table_new() - a table with the settings of @t and empty lists. Release @out with table_free().
  * Return: 0; SW_E_INVALID. */
-int table_new(struct table **out, const Swarm__V1__NetworkTable *t, struct sw_err *err);
+[[nodiscard]] int table_new(struct table **out, const Swarm__V1__NetworkTable *t,
+                            struct sw_err *err);
 /** table_drop_lists() - free the lists and keep the settings. */
 void table_drop_lists(struct table *t);
 void table_free(struct table *t);

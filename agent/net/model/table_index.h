@@ -33,8 +33,9 @@ struct table_index; /* opaque */
  *
  * Return: 0; SW_E_INVALID.
  */
-int table_index_new(struct table_index **out, const Swarm__V1__NetworkTableDiff *d,
-                    uint64_t node_key, const struct sw_map *silent, struct sw_err *err);
+[[nodiscard]] int table_index_new(struct table_index **out, const Swarm__V1__NetworkTableDiff *d,
+                                  uint64_t node_key, const struct sw_map *silent,
+                                  struct sw_err *err);
 void table_index_free(struct table_index *x); /* NULL is allowed */
 SW_DEFINE_CLEANUP(table_index_free, struct table_index *);
 

@@ -17,8 +17,8 @@ struct uv_loop_s;
  *
  * Return: 0; -ENOMEM; -errno; UV_E*.
  */
-int netd_control_new(struct netd_control **out, struct uv_loop_s *loop, int listen_fd,
-                     unsigned cpus, struct sw_err *err);
+[[nodiscard]] int netd_control_new(struct netd_control **out, struct uv_loop_s *loop, int listen_fd,
+                                   unsigned cpus, struct sw_err *err);
 /** netd_control_free() - stop the workers and close; the loop then runs out of handles. */
 void netd_control_free(struct netd_control *c);
 

@@ -64,8 +64,9 @@ void netd_request_free(Swarm__V1__NetdRequest *m); /* wipes secrets first */
 
 /** netd_control_do() - carry out one request. @fds: owned in any case. Return: code of the answer;
  * negative with @err filled. */
-int netd_control_do(struct netd_control *c, const Swarm__V1__NetdRequest *m, const int *fds,
-                    size_t n_fds, struct netd_answer *a, struct sw_err *err);
+[[nodiscard]] int netd_control_do(struct netd_control *c, const Swarm__V1__NetdRequest *m,
+                                  const int *fds, size_t n_fds, struct netd_answer *a,
+                                  struct sw_err *err);
 /** netd_control_event() - log, and tell swarmd when it is there. */
 void netd_control_event(struct netd_control *c, Swarm__V1__NetdEvent__Kind kind, uint64_t node,
                         uint64_t value, const char *text);

@@ -30,9 +30,9 @@ struct uv_loop_s;
 
 /** dns_server_new() - @names: gives the names of a network by its key at the moment of a question;
  * NULL when unknown. Return: 0, -ENOMEM. */
-int dns_server_new(struct dns_server **out, struct uv_loop_s *loop,
-                   const struct dns_names *(*names)(void *ctx, uint64_t network), void *ctx,
-                   struct sw_err *err);
+[[nodiscard]] int dns_server_new(struct dns_server **out, struct uv_loop_s *loop,
+                                 const struct dns_names *(*names)(void *ctx, uint64_t network),
+                                 void *ctx, struct sw_err *err);
 /** dns_server_free() - closes everything; memory goes back as the loop turns. NULL is legal. */
 void dns_server_free(struct dns_server *s);
 
@@ -43,12 +43,12 @@ void dns_server_free(struct dns_server *s);
  *
  * Return: 0; SW_E_INVALID; SW_E_NOT_FOUND when none are in place; -ENOMEM; UV_E*.
  */
-int dns_server_attach(struct dns_server *s, const Swarm__V1__NetdDnsAttach *m, const int *fds,
-                      size_t n_fds, struct sw_err *err);
+[[nodiscard]] int dns_server_attach(struct dns_server *s, const Swarm__V1__NetdDnsAttach *m,
+                                    const int *fds, size_t n_fds, struct sw_err *err);
 void dns_server_detach(struct dns_server *s, const char *container_id);
 
 /** dns_server_list(), dns_server_stats() - fill what protobuf-c will free. Return: 0, -ENOMEM. */
-int dns_server_list(const struct dns_server *s, Swarm__V1__NetdHelloReply *m);
+[[nodiscard]] int dns_server_list(const struct dns_server *s, Swarm__V1__NetdHelloReply *m);
 void dns_server_stats(const struct dns_server *s, Swarm__V1__NetdStats *m);
 
 #endif

@@ -45,8 +45,8 @@ struct netd_epoch_key {
 };
 
 /** netd_keyring_new() - @workers: of this node. Return: 0, -ENOMEM. */
-int netd_keyring_new(struct netd_keyring **out, unsigned workers,
-                     const struct netd_keyring_hooks *hooks, struct sw_err *err);
+[[nodiscard]] int netd_keyring_new(struct netd_keyring **out, unsigned workers,
+                                   const struct netd_keyring_hooks *hooks, struct sw_err *err);
 /** netd_keyring_free() - at the end, when no worker runs any more; wipes. NULL is legal. */
 void netd_keyring_free(struct netd_keyring *k);
 
@@ -55,8 +55,8 @@ void netd_keyring_free(struct netd_keyring *k);
  *
  * Return: 0; SW_E_EXHAUSTED when NETD_EPOCHS_MAX epochs are all in use; -ENOMEM.
  */
-int netd_keyring_make(struct netd_keyring *k, uint64_t epoch, uint8_t start_key[SW_KEY_BYTES],
-                      struct sw_err *err);
+[[nodiscard]] int netd_keyring_make(struct netd_keyring *k, uint64_t epoch,
+                                    uint8_t start_key[SW_KEY_BYTES], struct sw_err *err);
 /** netd_keyring_name() - what log messages call the peer with the key @node: its hostname, or its
  * address if it has none; "unknown" if there is no such peer. Borrowed until
  * the peers change. */
@@ -76,8 +76,9 @@ size_t netd_keyring_epochs(const struct netd_keyring *k,
  * Return: 0; SW_E_INVALID if it is malformed, and SW_E_CONFLICT if there has been no complete copy for
  * this identity: nothing has changed then; -ENOMEM: some peers may be without keys, send it again.
  */
-int netd_keyring_change_peers(struct netd_keyring *k, const Swarm__V1__NetdChangePeers *m,
-                              int64_t now_ms, struct sw_err *err);
+[[nodiscard]] int netd_keyring_change_peers(struct netd_keyring *k,
+                                            const Swarm__V1__NetdChangePeers *m, int64_t now_ms,
+                                            struct sw_err *err);
 /** netd_keyring_expire() - erase epochs whose grace is over. Return: true when something went. */
 bool netd_keyring_expire(struct netd_keyring *k, int64_t now_ms);
 
@@ -90,7 +91,7 @@ bool netd_keyring_has_changes(const struct netd_keyring *k);
 /** netd_keyring_fill() - give the new table @t the peers and the receiving paths. The time depends
  * on how many peers have changed since the last call. Return: 0; -ENOMEM, and @t must not be
  * published. */
-int netd_keyring_fill(struct netd_keyring *k, struct vtep_table *t);
+[[nodiscard]] int netd_keyring_fill(struct netd_keyring *k, struct vtep_table *t);
 
 /** netd_keyring_liveness() - update the liveness of every peer (see liveness.h) and call @tell for
  * each change. Return: the heartbeat interval in ticks, for netd_workers_beat(). */
@@ -102,6 +103,6 @@ void netd_keyring_liveness_again(struct netd_keyring *k);
 
 /** netd_keyring_stats() - appends to @s, allocated with malloc() as protobuf-c frees it.
  * Return: 0, -ENOMEM. */
-int netd_keyring_stats(const struct netd_keyring *k, Swarm__V1__NetdStats *s);
+[[nodiscard]] int netd_keyring_stats(const struct netd_keyring *k, Swarm__V1__NetdStats *s);
 
 #endif

@@ -102,8 +102,8 @@ struct netd_keyring {
 void netd_peer_reset_path(struct peer *p, struct path_addr advertised);
 /** netd_peer_update() - address, keys and pairs of one peer.
  * @why: filled when it ends without a sending path. Return: 0, -ENOMEM. */
-int netd_peer_update(struct netd_keyring *k, struct peer *p, const Swarm__V1__DataPeer *d,
-                     char *why, size_t why_size);
+[[nodiscard]] int netd_peer_update(struct netd_keyring *k, struct peer *p,
+                                   const Swarm__V1__DataPeer *d, char *why, size_t why_size);
 void netd_peer_drop_epoch(struct netd_keyring *k, struct peer *p, uint64_t epoch);
 /** netd_peer_retire() - remove @p, which has no pairs and is not in the maps. */
 void netd_peer_retire(struct netd_keyring *k, struct peer *p);

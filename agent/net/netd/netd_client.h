@@ -54,8 +54,9 @@ struct netd_client_watch {
  *
  * Return: 0; -ENAMETOOLONG for a path longer than a Unix address takes; -ENOMEM; UV_E*.
  */
-int netd_client_new(struct netd_client **out, struct uv_loop_s *loop, const char *path,
-                    const struct netd_client_watch *watch, struct sw_err *err);
+[[nodiscard]] int netd_client_new(struct netd_client **out, struct uv_loop_s *loop,
+                                  const char *path, const struct netd_client_watch *watch,
+                                  struct sw_err *err);
 
 /**
  * netd_client_close() - give up the connection and free the client
@@ -80,8 +81,9 @@ typedef void netd_client_reply_fn(void *ctx, const struct sw_err *status,
  * Return: 0; SW_E_UNAVAILABLE while not connected; SW_E_INVALID for a message above 16 MiB or too
  * many descriptors; -ENOMEM. The reply is not called then.
  */
-int netd_client_request(struct netd_client *c, Swarm__V1__NetdRequest *req, const int *fds,
-                        size_t n_fds, netd_client_reply_fn *reply, void *ctx, struct sw_err *err);
+[[nodiscard]] int netd_client_request(struct netd_client *c, Swarm__V1__NetdRequest *req,
+                                      const int *fds, size_t n_fds, netd_client_reply_fn *reply,
+                                      void *ctx, struct sw_err *err);
 
 /** netd_client_pid() - the pid of the listening process (SO_PEERCRED); 0 if not connected. */
 pid_t netd_client_pid(const struct netd_client *c);
@@ -91,7 +93,7 @@ uint64_t netd_client_unanswered(const struct netd_client *c);
 /** netd_client_signal() - send @signal to the connected swarm-netd. Uses a pidfd, so it cannot hit
  * a process that has reused the pid. Return: 0; SW_E_UNAVAILABLE while not connected; -ESRCH if
  * the process has just exited. */
-int netd_client_signal(const struct netd_client *c, int signal, struct sw_err *err);
+[[nodiscard]] int netd_client_signal(const struct netd_client *c, int signal, struct sw_err *err);
 
 /**
  * netd_key_message() - what a node signs about a start key of its netd, under NETD_KEY_DOMAIN:

@@ -28,7 +28,7 @@
  * syscalls: open("/dev/net/tun"), ioctl(TUNSETIFF, TUNSETPERSIST). Needs CAP_NET_ADMIN.
  * Return: 0 or -errno.
  */
-int netd_tap_open(const char *name, size_t n, int *fds, struct sw_err *err);
+[[nodiscard]] int netd_tap_open(const char *name, size_t n, int *fds, struct sw_err *err);
 
 /**
  * netd_udp_open() - the data path's sockets for @workers workers, in the host's namespace
@@ -38,7 +38,7 @@ int netd_tap_open(const char *name, size_t n, int *fds, struct sw_err *err);
  * syscalls: socket, setsockopt, bind. SO_RCVBUFFORCE takes effect with CAP_NET_ADMIN only.
  * Return: 0; SW_E_INVALID for a bad address; -EADDRINUSE; -errno.
  */
-int netd_udp_open(const char *local_addr, uint16_t port, size_t workers, int *fds,
-                  struct sw_err *err);
+[[nodiscard]] int netd_udp_open(const char *local_addr, uint16_t port, size_t workers, int *fds,
+                                struct sw_err *err);
 
 #endif

@@ -41,10 +41,11 @@ typedef int netd_pipe_frame_fn(void *ctx, struct netd_pipe *p, const uint8_t *by
  * Return: 0; SW_E_UNAVAILABLE at the end of the stream; SW_E_PROTOCOL for a frame too long;
  * what @frame returned; -errno.
  */
-int netd_pipe_read(struct netd_pipe *p, netd_pipe_frame_fn *frame, void *ctx, struct sw_err *err);
+[[nodiscard]] int netd_pipe_read(struct netd_pipe *p, netd_pipe_frame_fn *frame, void *ctx,
+                                 struct sw_err *err);
 /** netd_pipe_take() - the next @n descriptors, now the caller's. Return: 0; SW_E_PROTOCOL when
  * fewer have come. */
-int netd_pipe_take(struct netd_pipe *p, int *fds, size_t n, struct sw_err *err);
+[[nodiscard]] int netd_pipe_take(struct netd_pipe *p, int *fds, size_t n, struct sw_err *err);
 
 /**
  * netd_pipe_write() - queue one frame
@@ -53,11 +54,11 @@ int netd_pipe_take(struct netd_pipe *p, int *fds, size_t n, struct sw_err *err);
  *
  * Return: 0; SW_E_INVALID when too long or too many; -ENOMEM. Call netd_pipe_flush() then.
  */
-int netd_pipe_write(struct netd_pipe *p, const void *bytes, size_t n, const int *fds, size_t n_fds,
-                    struct sw_err *err);
+[[nodiscard]] int netd_pipe_write(struct netd_pipe *p, const void *bytes, size_t n, const int *fds,
+                                  size_t n_fds, struct sw_err *err);
 /** netd_pipe_flush() - send what the socket takes. Return: 0 when all is sent, 1 when more waits
  * for the socket to be writable, -errno. */
-int netd_pipe_flush(struct netd_pipe *p, struct sw_err *err);
+[[nodiscard]] int netd_pipe_flush(struct netd_pipe *p, struct sw_err *err);
 
 /** netd_close_fds() - close those of the @n descriptors that are not negative. */
 void netd_close_fds(const int *fds, size_t n);

@@ -22,8 +22,8 @@
 struct netd_networks; /* opaque */
 
 /** netd_networks_new() - @ws: borrowed. Return: 0, -ENOMEM. */
-int netd_networks_new(struct netd_networks **out, struct netd_workers *ws, unsigned workers,
-                      struct sw_err *err);
+[[nodiscard]] int netd_networks_new(struct netd_networks **out, struct netd_workers *ws,
+                                    unsigned workers, struct sw_err *err);
 /** netd_networks_free() - before the workers; retires everything. NULL is legal. */
 void netd_networks_free(struct netd_networks *ns);
 
@@ -32,11 +32,11 @@ void netd_networks_free(struct netd_networks *ns);
  * place. Return: 0; SW_E_INVALID; SW_E_CONFLICT for a VNI that another network has; SW_E_EXHAUSTED;
  * -ENOMEM. syscalls: ioctl(TUNSETOFFLOAD, TUNSETVNETHDRSZ).
  */
-int netd_networks_add(struct netd_networks *ns, const Swarm__V1__NetdAddNetwork *m, const int *fds,
-                      size_t n_fds, struct sw_err *err);
+[[nodiscard]] int netd_networks_add(struct netd_networks *ns, const Swarm__V1__NetdAddNetwork *m,
+                                    const int *fds, size_t n_fds, struct sw_err *err);
 /** netd_networks_set_table() - replaces the former one. Return: 0; SW_E_INVALID; -ENOMEM. */
-int netd_networks_set_table(struct netd_networks *ns, const Swarm__V1__NetworkTable *t,
-                            struct sw_err *err);
+[[nodiscard]] int netd_networks_set_table(struct netd_networks *ns,
+                                          const Swarm__V1__NetworkTable *t, struct sw_err *err);
 /**
  * netd_networks_change_table() - apply a difference, or add a piece to a complete copy
  *
@@ -46,8 +46,9 @@ int netd_networks_set_table(struct netd_networks *ns, const Swarm__V1__NetworkTa
  * Return: 0; SW_E_INVALID; SW_E_CONFLICT if a complete copy is needed; SW_E_EXHAUSTED; -ENOMEM,
  * after which a complete copy is needed.
  */
-int netd_networks_change_table(struct netd_networks *ns, const Swarm__V1__NetworkTableDiff *d,
-                               struct sw_err *err);
+[[nodiscard]] int netd_networks_change_table(struct netd_networks *ns,
+                                             const Swarm__V1__NetworkTableDiff *d,
+                                             struct sw_err *err);
 void netd_networks_remove(struct netd_networks *ns, uint64_t key);
 
 /** netd_networks_names() - Return: borrowed until the next change; NULL when unknown. */
@@ -64,7 +65,7 @@ void netd_networks_watch(struct netd_networks *ns);
 
 /** netd_networks_list(), netd_networks_stats() - append what protobuf-c will free.
  * Return: 0, -ENOMEM. */
-int netd_networks_list(const struct netd_networks *ns, Swarm__V1__NetdHelloReply *m);
-int netd_networks_stats(const struct netd_networks *ns, Swarm__V1__NetdStats *m);
+[[nodiscard]] int netd_networks_list(const struct netd_networks *ns, Swarm__V1__NetdHelloReply *m);
+[[nodiscard]] int netd_networks_stats(const struct netd_networks *ns, Swarm__V1__NetdStats *m);
 
 #endif

@@ -15,7 +15,7 @@ void netd_owners_free(struct netd_owners *o); /* NULL is allowed */
 
 /** netd_owners_change() - apply the endpoints and nodes of @d. An endpoint without a task_id cannot
  * be replaced or removed. Return: 0; -ENOMEM, after which a part of @d may have been applied. */
-int netd_owners_change(struct netd_owners *o, const Swarm__V1__NetworkTableDiff *d);
+[[nodiscard]] int netd_owners_change(struct netd_owners *o, const Swarm__V1__NetworkTableDiff *d);
 /** netd_owners_share() - Return: a new reference to the current state, which later changes do not
  * affect. */
 struct vtep_net *netd_owners_share(const struct netd_owners *o);

@@ -29,8 +29,8 @@ struct netd_path_summary { /* see NetdPathSummary in netd.proto */
 };
 
 /** netd_prober_new() - @k: borrowed, must outlive the prober. Return: 0 or -ENOMEM. */
-int netd_prober_new(struct netd_prober **out, struct netd_keyring *k,
-                    const struct netd_prober_hooks *hooks, struct sw_err *err);
+[[nodiscard]] int netd_prober_new(struct netd_prober **out, struct netd_keyring *k,
+                                  const struct netd_prober_hooks *hooks, struct sw_err *err);
 void netd_prober_free(struct netd_prober *pr); /* NULL is legal */
 
 /**

@@ -17,7 +17,7 @@
  * syscalls: prctl, mlockall, setrlimit, setgroups, setresgid, setresuid, capset.
  * Return: 0; SW_E_NOT_FOUND for an unknown user; -errno.
  */
-int netd_sandbox_enter(const char *user, struct sw_err *err);
+[[nodiscard]] int netd_sandbox_enter(const char *user, struct sw_err *err);
 
 /**
  * netd_sandbox_seal() - install the system call filter for all threads
@@ -25,6 +25,6 @@ int netd_sandbox_enter(const char *user, struct sw_err *err);
  * Does nothing in a build with a sanitizer, because the filter would kill its runtime.
  * Return: 0, -errno.
  */
-int netd_sandbox_seal(struct sw_err *err);
+[[nodiscard]] int netd_sandbox_seal(struct sw_err *err);
 
 #endif

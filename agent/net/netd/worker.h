@@ -30,7 +30,7 @@ unsigned netd_workers_count(unsigned cpus);
 
 /** netd_workers_new() - start the threads. syscalls: clone, mmap, epoll_create1, eventfd2.
  * Return: 0, -ENOMEM, -errno. */
-int netd_workers_new(struct netd_workers **out, unsigned n, struct sw_err *err);
+[[nodiscard]] int netd_workers_new(struct netd_workers **out, unsigned n, struct sw_err *err);
 /** netd_workers_free() - stop the threads, free all garbage; NULL is legal. */
 void netd_workers_free(struct netd_workers *ws);
 
@@ -39,7 +39,7 @@ void netd_workers_free(struct netd_workers *ws);
  * @fds: 2 x workers, receiving and sending in turn; owned, closed when no longer used
  * Return: 0, -errno: the former ones stay and @fds are closed.
  */
-int netd_workers_set_udp(struct netd_workers *ws, const int *fds, struct sw_err *err);
+[[nodiscard]] int netd_workers_set_udp(struct netd_workers *ws, const int *fds, struct sw_err *err);
 bool netd_workers_have_udp(const struct netd_workers *ws);
 
 /**
@@ -47,8 +47,8 @@ bool netd_workers_have_udp(const struct netd_workers *ws);
  * @slot: of the network in the tables; the published one must have it
  * @fds:  one per worker, borrowed until netd_workers_unwatch_tap()
  */
-int netd_workers_watch_tap(struct netd_workers *ws, unsigned slot, const int *fds,
-                           struct sw_err *err);
+[[nodiscard]] int netd_workers_watch_tap(struct netd_workers *ws, unsigned slot, const int *fds,
+                                         struct sw_err *err);
 void netd_workers_unwatch_tap(struct netd_workers *ws, const int *fds);
 
 /** netd_workers_set_uso() - the kernel's TAPs take UDP super-frames. */

@@ -86,7 +86,7 @@ void *netd_worker_main(void *arg); /* of struct netd_worker */
  */
 bool netd_worker_update_table(struct netd_worker *w);
 
-int netd_sender_init(struct netd_worker *w, struct sw_err *err);
+[[nodiscard]] int netd_sender_init(struct netd_worker *w, struct sw_err *err);
 void netd_sender_fini(struct netd_worker *w);
 /** netd_sender_drain() - frames that wait in the TAP queue of the network in slot @index. */
 void netd_sender_drain(struct netd_worker *w, unsigned index);
@@ -95,7 +95,7 @@ void netd_sender_beat(struct netd_worker *w, const struct vtep_table *t);
 /** netd_sender_flush() - ends each turn of the loop, whether or not a TAP had its turn. */
 void netd_sender_flush(struct netd_worker *w);
 
-int netd_receiver_init(struct netd_worker *w, struct sw_err *err);
+[[nodiscard]] int netd_receiver_init(struct netd_worker *w, struct sw_err *err);
 void netd_receiver_fini(struct netd_worker *w);
 /** netd_receiver_step() - one batch from the socket into the TAPs. */
 void netd_receiver_step(struct netd_worker *w);

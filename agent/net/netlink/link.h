@@ -35,13 +35,16 @@ struct link_info {
 };
 
 /** link_get() - by name. Return: 0; LINK_ABSENT; -errno. */
-int link_get(struct nlk *k, const char *name, struct link_info *out, struct sw_err *err);
+[[nodiscard]] int link_get(struct nlk *k, const char *name, struct link_info *out,
+                           struct sw_err *err);
 /** link_find() - likewise, for a link that must exist. Return: 0 or -errno. */
-int link_find(struct nlk *k, const char *name, struct link_info *out, struct sw_err *err);
+[[nodiscard]] int link_find(struct nlk *k, const char *name, struct link_info *out,
+                            struct sw_err *err);
 /** link_commit_new() - nlk_commit(), then link_find() for the link that it has created. */
-int link_commit_new(struct nlk *k, const char *name, struct link_info *out, struct sw_err *err);
+[[nodiscard]] int link_commit_new(struct nlk *k, const char *name, struct link_info *out,
+                                  struct sw_err *err);
 /** link_remove() - delete a link, if it exists, and commit. Return: 0 or -errno. */
-int link_remove(struct nlk *k, const char *name, struct sw_err *err);
+[[nodiscard]] int link_remove(struct nlk *k, const char *name, struct sw_err *err);
 /**
  * link_settle() - wait, some milliseconds at most, until a link that was just set up carries
  * packets
@@ -52,8 +55,8 @@ int link_remove(struct nlk *k, const char *name, struct sw_err *err);
  */
 void link_settle(struct nlk *k, const char *name);
 /** link_list() - every link of the socket's namespace. Return: 0 or -errno. */
-int link_list(struct nlk *k, void (*each)(void *arg, const struct link_info *l), void *arg,
-              struct sw_err *err);
+[[nodiscard]] int link_list(struct nlk *k, void (*each)(void *arg, const struct link_info *l),
+                            void *arg, struct sw_err *err);
 
 /** link_mac_of() - write 02:42 and the four bytes of the IPv4 address @addr (host order) to @mac. */
 void link_mac_of(uint32_t addr, uint8_t mac[6]);
@@ -150,8 +153,8 @@ struct link_entries {
     void (*flood)(void *arg, const struct sw_ip *dst); /* of link_flood_put(); may be NULL */
 };
 /** link_entries_list() - permanent entries with MACs of ours. Return: 0 or -errno. */
-int link_entries_list(struct nlk *k, int bridge, int uplink, const struct link_entries *e,
-                      struct sw_err *err);
+[[nodiscard]] int link_entries_list(struct nlk *k, int bridge, int uplink,
+                                    const struct link_entries *e, struct sw_err *err);
 
 /** link_addr_add() - queue adding the IPv4 address @addr (host order) with a prefix of @prefix_len
  * bits. nlk_commit() reports any error; an address that exists already is not one. */
@@ -177,8 +180,9 @@ void link_route_add(struct nlk *k, const struct link_route *r, const char *what)
 void link_local_route_add(struct nlk *k, int index, struct sw_ip dst, const struct sw_ip *source);
 
 /** link_addr_list() - every address of the namespace. Return: 0 or -errno. */
-int link_addr_list(struct nlk *k,
-                   void (*each)(void *arg, int index, const struct sw_ip *ip, uint8_t prefix_len),
-                   void *arg, struct sw_err *err);
+[[nodiscard]] int link_addr_list(struct nlk *k,
+                                 void (*each)(void *arg, int index, const struct sw_ip *ip,
+                                              uint8_t prefix_len),
+                                 void *arg, struct sw_err *err);
 
 #endif

@@ -32,13 +32,14 @@ SW_DEFINE_CLEANUP(nft_close, struct nft_ctx *);
  * -ENOMEM, also if @c is NULL or @text has failed; an error of the socket. The message quotes the
  * command.
  */
-int nft_run(struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err);
+[[nodiscard]] int nft_run(struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err);
 
 /** nft_check() - like nft_run(), but as a dry run. */
-int nft_check(struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err);
+[[nodiscard]] int nft_check(struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err);
 
 /** nft_base_chains() - call @fn, which must not use @c, for each base chain of the families ip, ip6
  * and inet. Return: 0 or -errno. */
-int nft_base_chains(struct nft_ctx *c, nft_chain_fn *fn, void *arg, struct sw_err *err);
+[[nodiscard]] int nft_base_chains(struct nft_ctx *c, nft_chain_fn *fn, void *arg,
+                                  struct sw_err *err);
 
 #endif

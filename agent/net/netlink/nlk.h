@@ -35,7 +35,7 @@ struct nlk {
 
 /** nlk_open() - a socket in the calling thread's namespace.
  * @protocol: NETLINK_ROUTE or NETLINK_NETFILTER. Return: 0 or -errno. */
-int nlk_open(struct nlk *k, int protocol, struct sw_err *err);
+[[nodiscard]] int nlk_open(struct nlk *k, int protocol, struct sw_err *err);
 void nlk_close(struct nlk *k); /* also of an unopened, zeroed one */
 
 /** nlk_msg() - a message with its fixed header copied from @hdr. Never NULL. */
@@ -46,10 +46,11 @@ void nlk_queue(struct nlk *k, struct nl_msg *m, int tolerate, const char *what);
 
 /** nlk_commit() - send what is queued and wait for the answers. All messages are tried, the first
  * failure is reported. Return: 0; -errno of the kernel; -ENOMEM. */
-int nlk_commit(struct nlk *k, struct sw_err *err);
+[[nodiscard]] int nlk_commit(struct nlk *k, struct sw_err *err);
 
 /** nlk_dump() - ask and call @each for every answer. @m is owned. Return: 0 or -errno. */
-int nlk_dump(struct nlk *k, struct nl_msg *m, void (*each)(void *arg, struct nlmsghdr *h),
-             void *arg, struct sw_err *err);
+[[nodiscard]] int nlk_dump(struct nlk *k, struct nl_msg *m,
+                           void (*each)(void *arg, struct nlmsghdr *h), void *arg,
+                           struct sw_err *err);
 
 #endif

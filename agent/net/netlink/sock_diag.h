@@ -31,8 +31,9 @@ struct sock_diag_conn {
  *
  * Return: 0 or -errno.
  */
-int sock_diag_visit(int ns, int home, bool (*visit)(void *arg, const struct sock_diag_conn *c),
-                    void *arg, struct sw_err *err);
+[[nodiscard]] int sock_diag_visit(int ns, int home,
+                                  bool (*visit)(void *arg, const struct sock_diag_conn *c),
+                                  void *arg, struct sw_err *err);
 
 struct sock_diag_listener {
     struct sw_ip addr; /* the unspecified address stands for all of its family */
@@ -51,8 +52,8 @@ struct sock_diag_listener {
  *
  * Return: 0 or -errno.
  */
-int sock_diag_listeners(uint8_t proto, uint16_t first, uint16_t last,
-                        void (*visit)(void *arg, const struct sock_diag_listener *l), void *arg,
-                        struct sw_err *err);
+[[nodiscard]] int sock_diag_listeners(uint8_t proto, uint16_t first, uint16_t last,
+                                      void (*visit)(void *arg, const struct sock_diag_listener *l),
+                                      void *arg, struct sw_err *err);
 
 #endif

@@ -26,8 +26,8 @@ void nft_schema_fini(struct nft_schema *schema);
  *
  * Return: 0; -ENOMEM; SW_E_INTERNAL, naming the line, if @text is not in the supported subset.
  */
-int nft_translate(struct nft_schema *schema, const char *text, bool commit, struct sw_buf *batch,
-                  struct sw_err *err);
+[[nodiscard]] int nft_translate(struct nft_schema *schema, const char *text, bool commit,
+                                struct sw_buf *batch, struct sw_err *err);
 
 /* The outcome of a request. It starts zeroed. */
 struct nft_reply {
@@ -52,6 +52,7 @@ void nft_reply_decode(struct nft_reply *reply, const uint8_t *data, size_t len,
                       nft_chain_fn *on_chain, void *arg);
 
 /** nft_error_at() - fill @err with @reason and line @line of @text, from 1. Return: @code. */
-int nft_error_at(const char *text, uint32_t line, int code, const char *reason, struct sw_err *err);
+[[nodiscard]] int nft_error_at(const char *text, uint32_t line, int code, const char *reason,
+                               struct sw_err *err);
 
 #endif

@@ -21,8 +21,8 @@ struct kern_replication {
 
 /** kern_replication_set() - see net_set_replication_links(). Return: 0; a negative code, after which
  * kern_repair() tries again. */
-int kern_replication_set(struct kern *k, const struct net_replication_link *links, size_t n,
-                         struct sw_err *err);
+[[nodiscard]] int kern_replication_set(struct kern *k, const struct net_replication_link *links,
+                                       size_t n, struct sw_err *err);
 
 /** kern_replication_rules() - append the commands that update the chains in the table "ip swarm".
  * @anew: the same transaction has created that table. */

@@ -21,10 +21,12 @@
 void ingress_route_add(struct nlk *nl, int index, const struct table *t, uint32_t mtu);
 
 /** ingress_route_withdraw() - delete the address of link @index from the table "local". */
-int ingress_route_withdraw(struct nlk *nl, int index, const struct table *t, struct sw_err *err);
+[[nodiscard]] int ingress_route_withdraw(struct nlk *nl, int index, const struct table *t,
+                                         struct sw_err *err);
 
 /** ingress_rules_update() - make the routing rules for the gateway link @link precede the host's own
  * rules, or delete them if @wanted is false. Changes nothing if they are already right. */
-int ingress_rules_update(struct nlk *nl, const char *link, bool wanted, struct sw_err *err);
+[[nodiscard]] int ingress_rules_update(struct nlk *nl, const char *link, bool wanted,
+                                       struct sw_err *err);
 
 #endif

@@ -11,10 +11,12 @@
 
 /** return_routes_install() - add the routes to all nodes for the ingress port @p. The thread is in
  * the container's namespace. Blocks; safe to repeat. Return: 0 or -errno. */
-int return_routes_install(const struct kern *k, const struct kern_port *p, struct sw_err *err);
+[[nodiscard]] int return_routes_install(const struct kern *k, const struct kern_port *p,
+                                        struct sw_err *err);
 
 /** return_routes_update() - add the routes to the nodes that are new in @mesh to all tasks. Blocks.
  * Return: 0 or -errno; a container for which it has failed is dirty. */
-int return_routes_update(struct kern *k, const struct inside_delta *mesh, struct sw_err *err);
+[[nodiscard]] int return_routes_update(struct kern *k, const struct inside_delta *mesh,
+                                       struct sw_err *err);
 
 #endif

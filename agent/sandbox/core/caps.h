@@ -14,7 +14,7 @@
 extern const uint64_t caps_default; /* the 14 of Docker: Docker Engine API 1.44, HostConfig */
 
 /** caps_parse() - "NET_ADMIN", "cap_net_admin". Return: number of the capability, or -1. */
-int caps_parse(const char *name);
+[[nodiscard]] int caps_parse(const char *name);
 /** caps_available() - what this process may hand on: its bounding set. */
 uint64_t caps_available(void);
 /**
@@ -23,11 +23,11 @@ uint64_t caps_available(void);
  *
  * Return: 0; SW_E_INVALID for an unknown name, in Docker's words.
  */
-int caps_compute(const char *const *add, const char *const *drop, uint64_t *out,
-                 struct sw_err *err);
+[[nodiscard]] int caps_compute(const char *const *add, const char *const *drop, uint64_t *out,
+                               struct sw_err *err);
 /** caps_drop_bounding() - all but @set from the bounding and the ambient set. Return: 0, -errno. */
-int caps_drop_bounding(uint64_t set);
+[[nodiscard]] int caps_drop_bounding(uint64_t set);
 /** caps_apply() - permitted and effective := @set, inheritable := none. Return: 0, -errno. */
-int caps_apply(uint64_t set);
+[[nodiscard]] int caps_apply(uint64_t set);
 
 #endif

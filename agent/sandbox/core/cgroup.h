@@ -55,8 +55,8 @@ struct cgroup {
  * @root, @parent, @id: copied
  * Return: 0; -ENOENT when no hierarchy is below @root; -ENAMETOOLONG.
  */
-int cgroup_init(struct cgroup *cg, const char *root, const char *parent, const char *id,
-                struct sw_err *err);
+[[nodiscard]] int cgroup_init(struct cgroup *cg, const char *root, const char *parent,
+                              const char *id, struct sw_err *err);
 
 /** cgroup_controller_name() - the name of its directory, e.g. "memory". */
 const char *cgroup_controller_name(enum cgroup_controller c);
@@ -67,8 +67,8 @@ int cgroup_dir(const struct cgroup *cg, enum cgroup_controller c, char out[CGROU
  * cgroup_create() - make the directories and set @limits
  * A left-over of an earlier run is used again. Return: 0 or -errno, nothing is then left.
  */
-int cgroup_create(const struct cgroup *cg, const struct container_resources *limits,
-                  struct sw_err *err);
+[[nodiscard]] int cgroup_create(const struct cgroup *cg, const struct container_resources *limits,
+                                struct sw_err *err);
 /**
  * cgroup_shelter() - move a process that outlives swarmd into the group @cg
  * @pid: the process; 0 for the caller
@@ -79,7 +79,7 @@ int cgroup_create(const struct cgroup *cg, const struct container_resources *lim
  *
  * Return: 0 or -errno.
  */
-int cgroup_shelter(const struct cgroup *cg, pid_t pid);
+[[nodiscard]] int cgroup_shelter(const struct cgroup *cg, pid_t pid);
 #define CGROUP_SHELTER "programs" /* ID of that group, a sibling of the containers' */
 
 /**
@@ -90,7 +90,7 @@ int cgroup_shelter(const struct cgroup *cg, pid_t pid);
  *
  * Return: 0 or -errno. Without that controller the result is -ENOENT, but the process is sheltered.
  */
-int cgroup_prioritize(const struct cgroup *cg, pid_t pid, struct sw_err *err);
+[[nodiscard]] int cgroup_prioritize(const struct cgroup *cg, pid_t pid, struct sw_err *err);
 #define CGROUP_NETD    "netd" /* IDs of such groups, for swarm-netd and swarm-manager */
 #define CGROUP_MANAGER "manager"
 
@@ -103,7 +103,7 @@ int cgroup_prioritize(const struct cgroup *cg, pid_t pid, struct sw_err *err);
  *
  * Return: 0 or -errno.
  */
-int cgroup_v2_pin_controllers(const struct cgroup *parent);
+[[nodiscard]] int cgroup_v2_pin_controllers(const struct cgroup *parent);
 #define CGROUP_PIN "pin-controllers" /* ID of that child, which never has a process */
 
 /** cgroup_has_memory() - whether the machine has the memory controller. Raspberry Pi OS turns it off
@@ -112,8 +112,8 @@ bool cgroup_has_memory(const struct cgroup *cg);
 
 /** cgroup_limit() - change limits; 0 and NULL leave as it is, -1 takes away. Memory settings are
  * skipped on a machine without that controller, as in Docker. */
-int cgroup_limit(const struct cgroup *cg, const struct container_resources *limits,
-                 struct sw_err *err);
+[[nodiscard]] int cgroup_limit(const struct cgroup *cg, const struct container_resources *limits,
+                               struct sw_err *err);
 
 /**
  * cgroup_devices() - deny all devices but the standard ones and what @rules allow
@@ -122,38 +122,40 @@ int cgroup_limit(const struct cgroup *cg, const struct container_resources *limi
  * Version 1 writes devices.allow, version 2 loads and attaches a BPF program.
  * syscalls: bpf
  */
-int cgroup_devices(const struct cgroup *cg, const char *const *rules, struct sw_err *err);
+[[nodiscard]] int cgroup_devices(const struct cgroup *cg, const char *const *rules,
+                                 struct sw_err *err);
 
 /** cgroup_fd() - of the unified hierarchy, for CLONE_INTO_CGROUP.
  * Return: descriptor, -EOPNOTSUPP when the machine has none, -errno. */
-int cgroup_fd(const struct cgroup *cg);
+[[nodiscard]] int cgroup_fd(const struct cgroup *cg);
 /** cgroup_join() - move the calling, single-threaded process in the hierarchies of version 1; there
  * is nothing to do with version 2. Return: 0 or -errno. */
-int cgroup_join(const struct cgroup *cg, struct sw_err *err);
+[[nodiscard]] int cgroup_join(const struct cgroup *cg, struct sw_err *err);
 
 /** cgroup_freeze() - Return: 0 when reached, CGROUP_PENDING, -errno. */
-int cgroup_freeze(const struct cgroup *cg, bool freeze, struct sw_err *err);
+[[nodiscard]] int cgroup_freeze(const struct cgroup *cg, bool freeze, struct sw_err *err);
 /** cgroup_is_frozen() - whether the group is frozen or being frozen; false if that is unknown. */
 bool cgroup_is_frozen(const struct cgroup *cg);
 /** cgroup_thaw_if_marked() - if the directory @bundle has the file WIRE_THAW, thaw the group and then
  * remove the file. */
 void cgroup_thaw_if_marked(const struct cgroup *cg, int bundle);
 /** cgroup_kill() - SIGKILL to every process, thawed. Return: number of processes seen or -errno. */
-int cgroup_kill(const struct cgroup *cg);
+[[nodiscard]] int cgroup_kill(const struct cgroup *cg);
 /** cgroup_remove() - remove the directories; 0 when there are none. -EBUSY while processes live. */
-int cgroup_remove(const struct cgroup *cg);
+[[nodiscard]] int cgroup_remove(const struct cgroup *cg);
 /** cgroup_remove_own() - remove the empty children of @cg's parent that belong to no container. */
 void cgroup_remove_own(const struct cgroup *cg);
 /** cgroup_exists() - is any directory of it there? */
 bool cgroup_exists(const struct cgroup *cg);
 
 /** cgroup_pids() - @out: returned, release with sw_free(). Return: 0 or -errno. */
-int cgroup_pids(const struct cgroup *cg, pid_t **out, size_t *n, struct sw_err *err);
+[[nodiscard]] int cgroup_pids(const struct cgroup *cg, pid_t **out, size_t *n, struct sw_err *err);
 /** cgroup_oom_kills() - how many processes the kernel killed for want of memory; 0 if unknown. */
 uint64_t cgroup_oom_kills(const struct cgroup *cg);
 /** cgroup_stats() - read usage and limits; any thread. A usage that cannot be read is 0, as in Docker's
  * API, and such a limit is UINT64_MAX. Return: 0; -ENOENT if the group does not exist. */
-int cgroup_stats(const struct cgroup *cg, struct container_stats *out, struct sw_err *err);
+[[nodiscard]] int cgroup_stats(const struct cgroup *cg, struct container_stats *out,
+                               struct sw_err *err);
 /** cgroup_read_stats() - like cgroup_stats(), but a usage that cannot be read is @dflt. */
 void cgroup_read_stats(const struct cgroup *cg, uint64_t dflt, struct container_stats *out);
 
@@ -164,13 +166,13 @@ void cgroup_read_stats(const struct cgroup *cg, uint64_t dflt, struct container_
 void cgroup_children(const struct cgroup *cg, void (*each)(const char *id, void *data), void *data);
 
 /* ---- for cgroup_*.c only ---- */
-int cgroup_write(const struct cgroup *cg, enum cgroup_controller c, const char *file,
-                 const char *text);
-int cgroup_writef(const struct cgroup *cg, enum cgroup_controller c, const char *file,
-                  const char *fmt, ...) __attribute__((format(printf, 4, 5)));
+[[nodiscard]] int cgroup_write(const struct cgroup *cg, enum cgroup_controller c, const char *file,
+                               const char *text);
+[[nodiscard]] int cgroup_writef(const struct cgroup *cg, enum cgroup_controller c, const char *file,
+                                const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 /** cgroup_read() - whole file, cut to @size. Return: length or -errno. */
-ssize_t cgroup_read(const struct cgroup *cg, enum cgroup_controller c, const char *file, char *out,
-                    size_t size);
+[[nodiscard]] ssize_t cgroup_read(const struct cgroup *cg, enum cgroup_controller c,
+                                  const char *file, char *out, size_t size);
 /** cgroup_read_u64() - first number; "max" is UINT64_MAX. Return: @dflt when it cannot be read. */
 uint64_t cgroup_read_u64(const struct cgroup *cg, enum cgroup_controller c, const char *file,
                          uint64_t dflt);
@@ -182,13 +184,13 @@ uint64_t cgroup_key_scaled(const char *text, const char *key, uint64_t factor, u
 bool cgroup_read_text(const struct cgroup *cg, enum cgroup_controller c, const char *file,
                       char *out, size_t size);
 bool cgroup_has(const struct cgroup *cg, enum cgroup_controller c);
-int cgroup_v1_limit(const struct cgroup *cg, const struct container_resources *l,
-                    struct sw_err *err);
-int cgroup_v2_limit(const struct cgroup *cg, const struct container_resources *l,
-                    struct sw_err *err);
+[[nodiscard]] int cgroup_v1_limit(const struct cgroup *cg, const struct container_resources *l,
+                                  struct sw_err *err);
+[[nodiscard]] int cgroup_v2_limit(const struct cgroup *cg, const struct container_resources *l,
+                                  struct sw_err *err);
 /** cgroup_make_parent() - create the directories of @parent, whose ID is empty. Return: 0 or
  * -errno. */
-int cgroup_make_parent(const struct cgroup *parent);
+[[nodiscard]] int cgroup_make_parent(const struct cgroup *parent);
 /** cgroup_v2_enable() - enable as many controllers as possible for the children of @cg's parent.
  * @out is filled with those that could not be enabled, such as "cpu, io", or "". Return: @out. */
 const char *cgroup_v2_enable(const struct cgroup *cg, char *out, size_t room);
@@ -198,7 +200,7 @@ void cgroup_v1_stats(const struct cgroup *cg, uint64_t dflt, struct container_st
 void cgroup_v2_stats(const struct cgroup *cg, uint64_t dflt, struct container_stats *out);
 /** cgroup_cpu_quota() - quota and period of a number of CPUs, within the kernel's limits. */
 bool cgroup_cpu_quota(const struct container_resources *l, int64_t *quota, uint64_t *period);
-int cgroup_bpf_devices(int cgroup_fd, const char *const *rules, struct sw_err *err);
+[[nodiscard]] int cgroup_bpf_devices(int cgroup_fd, const char *const *rules, struct sw_err *err);
 extern const char *const cgroup_device_defaults[];
 
 #endif

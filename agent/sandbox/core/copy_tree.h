@@ -20,18 +20,19 @@
  *
  * Return: 0 or -errno. A partial copy is not removed.
  */
-int copy_tree(int from, int to, int links, char failed[COPY_TREE_FAILED_BYTES]);
+[[nodiscard]] int copy_tree(int from, int to, int links, char failed[COPY_TREE_FAILED_BYTES]);
 
 /** copy_tree_attributes() - give @to the owner, mode, times and extended attributes of @from. Neither
  * may be an O_PATH descriptor. Return: 0 or -errno. */
-int copy_tree_attributes(int from, int to);
+[[nodiscard]] int copy_tree_attributes(int from, int to);
 
 /** copy_tree_each() - call @visit for each entry of the directory @dir but "." and "..", until it
  * returns a value other than 0. Return: that value; 0; -errno. */
-int copy_tree_each(int dir, int (*visit)(void *arg, int dir, const char *name), void *arg);
+[[nodiscard]] int copy_tree_each(int dir, int (*visit)(void *arg, int dir, const char *name),
+                                 void *arg);
 
 /** copy_tree_remove() - remove @name in @dir with everything below it. Return: 0, also if it does
  * not exist; -errno. */
-int copy_tree_remove(int dir, const char *name);
+[[nodiscard]] int copy_tree_remove(int dir, const char *name);
 
 #endif

@@ -23,6 +23,6 @@
  * Return: 0; SW_E_INTERNAL with the hook's output if it fails or times out; -errno.
  * syscalls: fsopen, fsmount, fork, execve, pidfd_open
  */
-int hooks_run(const Swarm__V1__ShimSpec *spec, struct sw_err *err);
+[[nodiscard]] int hooks_run(const Swarm__V1__ShimSpec *spec, struct sw_err *err);
 
 #endif

@@ -19,7 +19,7 @@
  * syscalls: openat2
  * Return: descriptor, or -errno (-ELOOP also for magic links).
  */
-int inroot_open(int root, const char *path, int flags, mode_t mode);
+[[nodiscard]] int inroot_open(int root, const char *path, int flags, mode_t mode);
 
 /**
  * inroot_open_regular() - like inroot_open(), but only for an existing regular file
@@ -31,15 +31,15 @@ int inroot_open(int root, const char *path, int flags, mode_t mode);
  *
  * Return: descriptor; -EISDIR; -ENXIO for a device, FIFO or socket; -errno.
  */
-int inroot_open_regular(int root, const char *path, int flags);
+[[nodiscard]] int inroot_open_regular(int root, const char *path, int flags);
 
 /** inroot_open_plain() - like inroot_open(), but no component may be a symbolic link (-ELOOP), and no mount
  * may be crossed when @one_mount (-EXDEV). */
-int inroot_open_plain(int root, const char *path, int flags, bool one_mount);
+[[nodiscard]] int inroot_open_plain(int root, const char *path, int flags, bool one_mount);
 
 /** inroot_open_beneath() - open the relative @path below @dir. An absolute symbolic link, or a path
  * that leaves @dir, fails with -EXDEV. Return: descriptor, or -errno. */
-int inroot_open_beneath(int dir, const char *path, int flags);
+[[nodiscard]] int inroot_open_beneath(int dir, const char *path, int flags);
 
 /**
  * inroot_mkdirs() - open the directory @path, making what is missing (mode 0755, owner root)
@@ -47,10 +47,10 @@ int inroot_open_beneath(int dir, const char *path, int flags);
  * Dangling symbolic links are followed and their target is made, as Docker does it.
  * Return: descriptor (O_PATH), or -errno; -ENOTDIR when something else is in the way.
  */
-int inroot_mkdirs(int root, const char *path);
+[[nodiscard]] int inroot_mkdirs(int root, const char *path);
 
 /** inroot_mkfile() - the same for a regular file, which is made empty (mode 0644) when missing.
  * An existing file of any type but directory is returned as it is. Return: descriptor (O_PATH). */
-int inroot_mkfile(int root, const char *path);
+[[nodiscard]] int inroot_mkfile(int root, const char *path);
 
 #endif

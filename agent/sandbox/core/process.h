@@ -47,7 +47,7 @@ struct userns_map process_ids(const Swarm__V1__ShimSpec *spec);
 /** process_apparmor() - apply @profile ("" for none) at the next execve(2) of this process or its
  * children. Call it while /proc is still the node's, over which no container can have mounted
  * anything (CVE-2025-52881). Return: 0 or -errno. */
-int process_apparmor(const char *profile, struct sw_err *err);
+[[nodiscard]] int process_apparmor(const char *profile, struct sw_err *err);
 
 /**
  * process_request_apparmor() - arrange for the profile of @spec; call it as early as process_apparmor()
@@ -65,7 +65,8 @@ int process_apparmor(const char *profile, struct sw_err *err);
  * Return: 0 or -errno.
  * Source: Linux, security/apparmor/domain.c.
  */
-int process_request_apparmor(const Swarm__V1__ShimSpec *spec, int *attr, struct sw_err *err);
+[[nodiscard]] int process_request_apparmor(const Swarm__V1__ShimSpec *spec, int *attr,
+                                           struct sw_err *err);
 
 /**
  * process_enter_userns() - enter the user namespace; call just before process_prepare()
@@ -74,8 +75,8 @@ int process_request_apparmor(const Swarm__V1__ShimSpec *spec, int *attr, struct 
  * @stdio: those that are pipes are given to the container's root
  * Return: 0; negative with @err: the process must exit.
  */
-int process_enter_userns(const Swarm__V1__ShimSpec *spec, int fd, int attr, const int stdio[3],
-                         struct sw_err *err);
+[[nodiscard]] int process_enter_userns(const Swarm__V1__ShimSpec *spec, int fd, int attr,
+                                       const int stdio[3], struct sw_err *err);
 
 /**
  * process_prepare() - become the user and confine; the root directory is the container's
@@ -83,18 +84,19 @@ int process_enter_userns(const Swarm__V1__ShimSpec *spec, int fd, int attr, cons
  *
  * Return: 0; negative with @err: the process must exit.
  */
-int process_prepare(const struct process_options *o, char ***env_out, struct sw_err *err);
+[[nodiscard]] int process_prepare(const struct process_options *o, char ***env_out,
+                                  struct sw_err *err);
 
 /**
  * process_exec() - look up argv[0] in PATH of @env and execute; returns on failure only
  * @exit_code: returned, 126 or 127
  * Return: negative; @err in Docker's words: exec: "x": executable file not found in $PATH
  */
-int process_exec(const struct process_options *o, char *const *env, int *exit_code,
-                 struct sw_err *err);
+[[nodiscard]] int process_exec(const struct process_options *o, char *const *env, int *exit_code,
+                               struct sw_err *err);
 
 /** process_make_cwd() - make the working directory when it is missing. @root: the root's
  * descriptor. */
-int process_make_cwd(int root, const char *cwd, struct sw_err *err);
+[[nodiscard]] int process_make_cwd(int root, const char *cwd, struct sw_err *err);
 
 #endif

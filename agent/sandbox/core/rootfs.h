@@ -31,7 +31,8 @@ struct rootfs_options {
  * syscalls: mount
  * Return: O_PATH descriptor of the mounted root, or -errno.
  */
-int rootfs_mount(const struct rootfs_options *opts, const char *target, struct sw_err *err);
+[[nodiscard]] int rootfs_mount(const struct rootfs_options *opts, const char *target,
+                               struct sw_err *err);
 
 struct container_mount;
 
@@ -44,7 +45,8 @@ struct container_mount;
  * mounts with one upper directory are undefined.
  * syscalls: unshare, mount, open_tree
  */
-int rootfs_open(const struct rootfs_options *opts, const struct container_mount *mounts, size_t n,
-                const char *scratch, struct sw_err *err);
+[[nodiscard]] int rootfs_open(const struct rootfs_options *opts,
+                              const struct container_mount *mounts, size_t n, const char *scratch,
+                              struct sw_err *err);
 
 #endif

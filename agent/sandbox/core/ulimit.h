@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 /** ulimit_resource() - RLIMIT_NOFILE for "nofile", and so on; -1 for an unknown name. */
-int ulimit_resource(const char *name);
+[[nodiscard]] int ulimit_resource(const char *name);
 /** ulimit_name() - the inverse of ulimit_resource(); "?" for an unknown resource. */
 const char *ulimit_name(uint32_t resource);
 

@@ -29,7 +29,7 @@ struct user {
  *
  * Return: 0; SW_E_INVALID "unable to find user x: no matching entries in passwd file"; -errno.
  */
-int user_resolve(int root, const char *who, char *const *groups, size_t groups_len,
-                 struct user *out, struct sw_err *err);
+[[nodiscard]] int user_resolve(int root, const char *who, char *const *groups, size_t groups_len,
+                               struct user *out, struct sw_err *err);
 
 #endif

@@ -49,26 +49,27 @@ struct userns {
  * syscalls: clone3, unshare, setns
  * Return: 0 or -errno.
  */
-int userns_open(struct userns *ns, const struct userns_map *map, pid_t with, int owned,
-                struct sw_err *err);
+[[nodiscard]] int userns_open(struct userns *ns, const struct userns_map *map, pid_t with,
+                              int owned, struct sw_err *err);
 void userns_close(struct userns *ns);
 
 /** userns_join_owned() - enter the namespaces in ns->owned. Return: 0 or -errno. */
-int userns_join_owned(const struct userns *ns, struct sw_err *err);
+[[nodiscard]] int userns_join_owned(const struct userns *ns, struct sw_err *err);
 
 /** userns_create_as_root() - make the root of @ns the owner of the files that this thread creates
  * from now on. The thread keeps its capabilities. The kernel refuses to create files through an
  * idmapped mount for an unmapped user. Return: 0 or -errno. */
-int userns_create_as_root(const struct userns *ns, struct sw_err *err);
+[[nodiscard]] int userns_create_as_root(const struct userns *ns, struct sw_err *err);
 
 /** userns_map_mount() - idmap the detached mount @tree, so that @ns sees the owners that are on
  * disk. @name is for the error message. Return: 0; SW_E_UNSUPPORTED if the file system cannot be
  * idmapped; -errno. */
-int userns_map_mount(const struct userns *ns, int tree, const char *name, struct sw_err *err);
+[[nodiscard]] int userns_map_mount(const struct userns *ns, int tree, const char *name,
+                                   struct sw_err *err);
 
 /** userns_enter() - permanently become root in a user namespace. @fd is the namespace, a pidfd of a
  * process in it, or -1 to do nothing. The process must be single-threaded, and it loses its
  * PR_SET_PDEATHSIG. Return: 0 or -errno. */
-int userns_enter(int fd, struct sw_err *err);
+[[nodiscard]] int userns_enter(int fd, struct sw_err *err);
 
 #endif

@@ -30,16 +30,16 @@
 #define WIRE_LOGGER_STOPPED 3
 
 /** wire_add() - append a message as a frame. Return: 0 or -ENOMEM. */
-int wire_add(struct sw_buf *b, const ProtobufCMessage *msg);
+[[nodiscard]] int wire_add(struct sw_buf *b, const ProtobufCMessage *msg);
 /** wire_add_request(), wire_add_event() - the same for the ShimRequest or ShimEvent that has @body,
  * such as a ShimStop, as its member. */
-int wire_add_request(struct sw_buf *b, ProtobufCMessage *body);
-int wire_add_event(struct sw_buf *b, ProtobufCMessage *body);
+[[nodiscard]] int wire_add_request(struct sw_buf *b, ProtobufCMessage *body);
+[[nodiscard]] int wire_add_event(struct sw_buf *b, ProtobufCMessage *body);
 /**
  * wire_take() - is a whole frame at the start of @p?
  * Return: length of its payload, behind WIRE_HEAD bytes; 0: more is needed; -1: no frame.
  */
-long wire_take(const uint8_t *p, size_t len);
+[[nodiscard]] long wire_take(const uint8_t *p, size_t len);
 
 /** wire_address() - "/proc/self/fd/<dir>/shim.sock": bundle paths are longer than sun_path. */
 void wire_address(int dir, char out[64]);
@@ -52,13 +52,13 @@ struct wire_exit {
     bool lease_expired;
 };
 /** wire_exit_write() - atomic; no fsync. Return: 0 or -errno. */
-int wire_exit_write(int dir, const struct wire_exit *x);
+[[nodiscard]] int wire_exit_write(int dir, const struct wire_exit *x);
 /** wire_exit_read() - Return: 0, -ENOENT, SW_E_CORRUPT, -errno. */
-int wire_exit_read(int dir, struct wire_exit *x);
+[[nodiscard]] int wire_exit_read(int dir, struct wire_exit *x);
 
 /** wire_interrupted_write() - mark the container as stopped by a shutdown of the node, which makes
  * its exit status meaningless. Creating the container again removes the mark. Return: 0 or
  * -errno. */
-int wire_interrupted_write(int dir);
+[[nodiscard]] int wire_interrupted_write(int dir);
 
 #endif

@@ -133,11 +133,11 @@ void shim_lease_end(struct shim *s);
 
 /* ---- spec_read.c ---- */
 /** shim_spec_read() - decode spec.pb into fresh memory that is never freed piece by piece. */
-int shim_spec_read(int bundle, Swarm__V1__ShimSpec **out, void **arena, size_t *arena_len,
-                   struct sw_err *err);
+[[nodiscard]] int shim_spec_read(int bundle, Swarm__V1__ShimSpec **out, void **arena,
+                                 size_t *arena_len, struct sw_err *err);
 
 /* ---- group.c ---- */
-int group_make(struct shim *s, struct sw_err *err); /* creates s->cg */
+[[nodiscard]] int group_make(struct shim *s, struct sw_err *err); /* creates s->cg */
 
 /* ---- proxy.c ---- */
 struct pollfd;
@@ -176,20 +176,21 @@ struct child_args {
 };
 
 /** child_spawn() - clone the first process. Return: its pid or -errno. */
-pid_t child_spawn(struct shim *s, struct child_args *args, struct sw_err *err);
+[[nodiscard]] pid_t child_spawn(struct shim *s, struct child_args *args, struct sw_err *err);
 _Noreturn void child_report(int sync, int exit_code, const struct sw_err *err);
 /** child_send() - @fd: passed along, -1 for none. Return: 0 or -errno. */
-int child_send(int sync, const struct child_msg *msg, int fd);
+[[nodiscard]] int child_send(int sync, const struct child_msg *msg, int fd);
 /** child_recv() - Return: 1 a message (and *@fd, -1 for none); 0 end of file; -errno. */
-int child_recv(int sync, struct child_msg *msg, int *fd);
+[[nodiscard]] int child_recv(int sync, struct child_msg *msg, int *fd);
 /** child_terminal() - open a new terminal. @pts: devpts root, or -1: /dev/ptmx by name. */
-int child_terminal(int pts, unsigned rows, unsigned cols, int *slave, struct sw_err *err);
+[[nodiscard]] int child_terminal(int pts, unsigned rows, unsigned cols, int *slave,
+                                 struct sw_err *err);
 /** child_stdio() - make the three descriptors 0, 1, 2 and the sync socket 3, close all others. */
 void child_stdio(const int fds[3], int terminal, int *sync);
 void child_reset_signals(void);
 /** child_set_oom_score() - give this process the container's oom_score_adj instead of the one
  * inherited from swarmd. It needs the host's /proc and user namespace. Return: 0; -errno. */
-int child_set_oom_score(const Swarm__V1__ShimSpec *spec, struct sw_err *err);
+[[nodiscard]] int child_set_oom_score(const Swarm__V1__ShimSpec *spec, struct sw_err *err);
 /** child_name() - what ps shows for a process of ours that lives on inside. */
 void child_name(const char *name);
 void child_name_init(int argc, char **argv);
@@ -198,13 +199,13 @@ void child_name_init(int argc, char **argv);
 #define INIT_NAME "swarm-init"
 /** init_run() - be process 1: fork, let the child return, forward signals, reap, exit with its
  * status. @capabilities: the container's. Return: in the child only; negative when fork failed. */
-int init_run(int sync, uint64_t capabilities, struct sw_err *err);
+[[nodiscard]] int init_run(int sync, uint64_t capabilities, struct sw_err *err);
 /** init_main() - the entry point after process 1 has executed this program again as INIT_NAME. */
 _Noreturn void init_main(const char *main_pid);
 
 /* ---- stdio.c ---- */
 /** stdio_open() - pipes for the first process; @child: its ends, the caller closes them. */
-int stdio_open(struct shim *s, int child[3], struct sw_err *err);
+[[nodiscard]] int stdio_open(struct shim *s, int child[3], struct sw_err *err);
 /** stdio_terminal() - the first process made a terminal; owned. */
 void stdio_terminal(struct shim *s, int fd);
 void stdio_resize(struct shim *s, unsigned rows, unsigned cols);
@@ -219,10 +220,10 @@ void stdio_close(struct shim *s);
 
 /* ---- ctl.c ---- */
 struct conn;
-int ctl_listen(struct shim *s, struct sw_err *err);
+[[nodiscard]] int ctl_listen(struct shim *s, struct sw_err *err);
 void ctl_accept(struct shim *s);
 /** ctl_adopt() - the connection the shim was started with; owned. */
-int ctl_adopt(struct shim *s, int fd);
+[[nodiscard]] int ctl_adopt(struct shim *s, int fd);
 void ctl_event(struct shim *s, ProtobufCMessage *event); /* as for wire_add_event() */
 /** ctl_output() - give output to attached clients. */
 void ctl_output(struct shim *s, unsigned stream, const uint8_t *p, size_t len);

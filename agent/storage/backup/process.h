@@ -24,8 +24,8 @@ struct backup_process_options { /* borrowed for the call, except for @loop and @
 
 /** backup_process_start() - @out is valid until on_end() or backup_process_cancel().
  * Return: 0; -errno. syscalls: memfd_create, socketpair */
-int backup_process_start(struct backup_process **out, const struct backup_process_options *o,
-                         struct sw_err *err);
+[[nodiscard]] int backup_process_start(struct backup_process **out,
+                                       const struct backup_process_options *o, struct sw_err *err);
 /** backup_process_stop() - make the helper stop restic and exit. The callbacks continue until it has. */
 void backup_process_stop(struct backup_process *p);
 /** backup_process_cancel() - make the helper stop restic and exit. No callback follows. */

@@ -26,13 +26,13 @@ struct transfer_options {
 
 /** transfer_new() - @stream is owned on success. Release @out with transfer_free(). Return: 0;
  * -errno. */
-int transfer_new(struct transfer **out, struct sw_rpc_stream *stream,
-                 const struct transfer_options *o, struct sw_err *err);
+[[nodiscard]] int transfer_new(struct transfer **out, struct sw_rpc_stream *stream,
+                               const struct transfer_options *o, struct sw_err *err);
 /** transfer_free() - interrupt @t, which may be NULL, without waiting for its thread. */
 void transfer_free(struct transfer *t);
 
 /** transfer_start() - start a job; one at a time. Return: 0, and done() will be called; -errno. */
-int transfer_start(struct transfer *t, enum transfer_job job, struct sw_err *err);
+[[nodiscard]] int transfer_start(struct transfer *t, enum transfer_job job, struct sw_err *err);
 /** transfer_interrupt() - end the stream. A running job soon fails with SW_E_UNAVAILABLE. */
 void transfer_interrupt(struct transfer *t);
 

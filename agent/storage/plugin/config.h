@@ -21,7 +21,8 @@
  * As in Docker, keys match in any case, and unknown keys are dropped.
  * Return: 0; SW_E_INVALID, or SW_E_UNSUPPORTED, with the name of the field.
  */
-int plugin_config_parse(json_t **out, const char *text, size_t len, struct sw_err *err);
+[[nodiscard]] int plugin_config_parse(json_t **out, const char *text, size_t len,
+                                      struct sw_err *err);
 
 /** plugin_member() - the member @key of the object @section of @config, or NULL. Borrowed. */
 json_t *plugin_member(const json_t *config, const char *section, const char *key);
@@ -31,8 +32,8 @@ bool plugin_list_has(const json_t *list, const char *text);
 /* ---- settings.c: @values is an object of what the user has set, by "NAME.FIELD" ---- */
 
 /** plugin_config_set() - add "NAME[.FIELD]=VALUE" to @values. Return: 0; SW_E_INVALID. */
-int plugin_config_set(const json_t *config, json_t *values, const char *assignment,
-                      struct sw_err *err);
+[[nodiscard]] int plugin_config_set(const json_t *config, json_t *values, const char *assignment,
+                                    struct sw_err *err);
 /** plugin_config_apply() - a copy of @config with @values in place of the defaults. Values that
  * are not settable in @config, as can happen after an upgrade, are skipped. */
 json_t *plugin_config_apply(const json_t *config, const json_t *values);
@@ -45,6 +46,7 @@ json_t *plugin_config_settings(const json_t *config);
 json_t *plugin_config_privileges(const json_t *config);
 /** plugin_config_check_granted() - check that @granted, which is any JSON or NULL, covers them.
  * Return: 0; SW_E_INVALID. */
-int plugin_config_check_granted(const json_t *config, const json_t *granted, struct sw_err *err);
+[[nodiscard]] int plugin_config_check_granted(const json_t *config, const json_t *granted,
+                                              struct sw_err *err);
 
 #endif

@@ -39,12 +39,13 @@ bool managed_has_sandbox(const struct managed_plugins *all, const char *id);
 void managed_register_stored(const char *state_dir, const char *run_dir, struct plugins *plugins);
 /** managed_stop_all() - for "swarmd --stop-all": stop the plugins and detach their mounts. They stay
  * enabled. Blocks, and needs no loop. Return: 0; -errno. */
-int managed_stop_all(const char *state_dir, const char *cgroup_parent, struct sw_err *err);
+[[nodiscard]] int managed_stop_all(const char *state_dir, const char *cgroup_parent,
+                                   struct sw_err *err);
 
 /** managed_find() - @all may be NULL. @out is borrowed until control returns to the loop.
  * Return: 0; SW_E_NOT_FOUND; SW_E_INVALID for an ambiguous prefix. */
-int managed_find(const struct managed_plugins *all, const char *name, struct managed_plugin **out,
-                 struct sw_err *err);
+[[nodiscard]] int managed_find(const struct managed_plugins *all, const char *name,
+                               struct managed_plugin **out, struct sw_err *err);
 /** managed_inspect() - the API's Plugin object, as a new reference. */
 json_t *managed_inspect(const struct managed_plugin *p);
 /** managed_list() - a new array of them. @all may be NULL. */
@@ -87,27 +88,31 @@ struct managed_source {
 };
 
 /** managed_privileges() - fetch the config; the result is an array of PluginPrivilege. */
-int managed_privileges(struct managed_op *op, const struct managed_source *from,
-                       struct sw_err *err);
+[[nodiscard]] int managed_privileges(struct managed_op *op, const struct managed_source *from,
+                                     struct sw_err *err);
 /** managed_install() - pull a plugin, which is then disabled. @name is "" for that of the remote. */
-int managed_install(struct managed_op *op, const char *name, const struct managed_source *from,
-                    struct sw_err *err);
+[[nodiscard]] int managed_install(struct managed_op *op, const char *name,
+                                  const struct managed_source *from, struct sw_err *err);
 /** managed_upgrade() - replace the config and the root file system of a disabled plugin. Its
  * settings and the files in its propagated mount are kept. */
-int managed_upgrade(struct managed_op *op, const char *name, const struct managed_source *from,
-                    struct sw_err *err);
+[[nodiscard]] int managed_upgrade(struct managed_op *op, const char *name,
+                                  const struct managed_source *from, struct sw_err *err);
 /** managed_create() - add a disabled plugin from a tar; see managed_op_input(). */
-int managed_create(struct managed_op *op, const char *name, struct sw_err *err);
+[[nodiscard]] int managed_create(struct managed_op *op, const char *name, struct sw_err *err);
 /** managed_push() - push a plugin under its name, without its settings. */
-int managed_push(struct managed_op *op, const char *name, const char *auth, struct sw_err *err);
+[[nodiscard]] int managed_push(struct managed_op *op, const char *name, const char *auth,
+                               struct sw_err *err);
 /** managed_set() - apply an array of "NAME[.FIELD]=VALUE" to a disabled plugin, all or none. */
-int managed_set(struct managed_op *op, const char *name, const json_t *assignments,
-                struct sw_err *err);
+[[nodiscard]] int managed_set(struct managed_op *op, const char *name, const json_t *assignments,
+                              struct sw_err *err);
 /** managed_enable() - start a plugin. It stays disabled unless it listens within @timeout_ms. */
-int managed_enable(struct managed_op *op, const char *name, int64_t timeout_ms, struct sw_err *err);
+[[nodiscard]] int managed_enable(struct managed_op *op, const char *name, int64_t timeout_ms,
+                                 struct sw_err *err);
 /** managed_disable() - stop a plugin. @force: even if it has volumes. */
-int managed_disable(struct managed_op *op, const char *name, bool force, struct sw_err *err);
+[[nodiscard]] int managed_disable(struct managed_op *op, const char *name, bool force,
+                                  struct sw_err *err);
 /** managed_remove() - remove a plugin. @force: even if it is enabled or has volumes. */
-int managed_remove(struct managed_op *op, const char *name, bool force, struct sw_err *err);
+[[nodiscard]] int managed_remove(struct managed_op *op, const char *name, bool force,
+                                 struct sw_err *err);
 
 #endif

@@ -73,22 +73,23 @@ char *managed_socket(const struct managed_plugin *p);
 /** managed_load() - add a plugin for each record on disk. Blocks. */
 void managed_load(struct managed_plugins *all);
 /** managed_open_images() - open @all->images unless it is open. Return: as image_store_open(). */
-int managed_open_images(struct managed_plugins *all, struct sw_err *err);
+[[nodiscard]] int managed_open_images(struct managed_plugins *all, struct sw_err *err);
 /** managed_collect_garbage() - start to remove what no record refers to, if no operation runs. */
 void managed_collect_garbage(struct managed_plugins *all);
 
 /* ---- op.c ---- */
 
 /** managed_op_lock() - reserve the full @name for @op. Return: 0; SW_E_CONFLICT. */
-int managed_op_lock(struct managed_op *op, const char *name, struct sw_err *err);
+[[nodiscard]] int managed_op_lock(struct managed_op *op, const char *name, struct sw_err *err);
 /** managed_op_open() - find and lock a plugin, and copy its record. Return: 0 or a negative code. */
-int managed_op_open(struct managed_op *op, const char *name, struct sw_err *err);
+[[nodiscard]] int managed_op_open(struct managed_op *op, const char *name, struct sw_err *err);
 /** managed_op_check() - check @op->record, with its settings, against the file @policy, which may be
  * NULL. Return: as plugin_spec_init() and policy_check_plugin(). */
-int managed_op_check(const struct managed_op *op, const char *policy, struct sw_err *err);
+[[nodiscard]] int managed_op_check(const struct managed_op *op, const char *policy,
+                                   struct sw_err *err);
 /** managed_op_save() - write @op->record and then make it the plugin's record.
  * Return: 0, and @next follows; -EAGAIN. */
-int managed_op_save(struct managed_op *op, managed_step *next, struct sw_err *err);
+[[nodiscard]] int managed_op_save(struct managed_op *op, managed_step *next, struct sw_err *err);
 /** managed_op_finish() - free @op and report its result. @err is NULL on success. */
 void managed_op_finish(struct managed_op *op, const struct sw_err *err);
 

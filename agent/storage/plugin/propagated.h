@@ -11,9 +11,9 @@
 
 /** propagated_mount() - create and share @dir if necessary. Of the mounts that an earlier process
  * has left below it, those of a dead FUSE server are detached. Return: 0; -errno. */
-int propagated_mount(const char *dir, struct sw_err *err);
+[[nodiscard]] int propagated_mount(const char *dir, struct sw_err *err);
 /** propagated_unmount() - detach @dir with all mounts below it. Containers keep their own mounts.
  * Return: 0, also if it is not mounted; -errno. */
-int propagated_unmount(const char *dir, struct sw_err *err);
+[[nodiscard]] int propagated_unmount(const char *dir, struct sw_err *err);
 
 #endif

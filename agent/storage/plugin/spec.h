@@ -20,8 +20,8 @@ struct plugin_spec {
 /** plugin_spec_init() - fill @s with what @config asks for, after plugin_config_apply() with
  * @values, which may be NULL. Both are copied. Call plugin_spec_fini() even after a failure.
  * Return: 0; SW_E_INVALID, or SW_E_UNSUPPORTED, with the name of the field. */
-int plugin_spec_init(struct plugin_spec *s, const json_t *config, const json_t *values,
-                     struct sw_err *err);
+[[nodiscard]] int plugin_spec_init(struct plugin_spec *s, const json_t *config,
+                                   const json_t *values, struct sw_err *err);
 /** plugin_spec_add_standard_mounts() - add the mounts that need no privilege: the directory of the
  * socket, the propagated mount and the resolver's files. The paths are borrowed. Call it once. */
 void plugin_spec_add_standard_mounts(struct plugin_spec *s, const char *socket_dir,

@@ -19,12 +19,12 @@ void replica_device_init(struct drbd_device *d, const char *state_dir, const cha
 
 /** replica_record_load() - replace the owned *@record by the stored one, if that is valid and has a higher
  * sequence number. A stored record has an order with a config. Return: 0, also if there is none; -errno. */
-int replica_record_load(const struct drbd_device *d, Swarm__V1__ReplicaRecord **record,
-                        struct sw_err *err);
+[[nodiscard]] int replica_record_load(const struct drbd_device *d,
+                                      Swarm__V1__ReplicaRecord **record, struct sw_err *err);
 /** replica_record_store() - advance the sequence number and store @record atomically and durably. Only the
  * first call needs free space. Return: 0; -errno, after which either version may be on the disk. */
-int replica_record_store(const struct drbd_device *d, Swarm__V1__ReplicaRecord *record,
-                         struct sw_err *err);
+[[nodiscard]] int replica_record_store(const struct drbd_device *d,
+                                       Swarm__V1__ReplicaRecord *record, struct sw_err *err);
 
 #define REPLICA_POSITIONS 4
 
@@ -42,16 +42,16 @@ void replica_position_advance(struct replica_position *position, uint64_t pairin
 /** replica_position_load() - Return: zeros if none is stored, or it is unreadable. */
 struct replica_position replica_position_load(const struct drbd_device *d);
 /** replica_position_store() - overwrite it in place, durably. Return: 0; -errno. */
-int replica_position_store(const struct drbd_device *d, struct replica_position position,
-                           struct sw_err *err);
+[[nodiscard]] int replica_position_store(const struct drbd_device *d,
+                                         struct replica_position position, struct sw_err *err);
 
 /** replica_note_load() - read the note, and set the minor and the port of @d from it. Return: the note,
  * which is empty if there is none. It needs no release. */
 Swarm__V1__ReplicaNote replica_note_load(struct drbd_device *d);
 /** replica_note_store() - the run directory is in memory, so the event loop may call it. Return: 0;
  * -errno. */
-int replica_note_store(const struct drbd_device *d, const Swarm__V1__ReplicaNote *note,
-                       struct sw_err *err);
+[[nodiscard]] int replica_note_store(const struct drbd_device *d,
+                                     const Swarm__V1__ReplicaNote *note, struct sw_err *err);
 
 /** replica_image_size() - set @bytes to the size of the image, or to 0 if a file is missing. It is left as
  * it is if the disk fails. */

@@ -13,11 +13,11 @@ struct marked_digests {
 };
 
 /** marked_digest() - read the marked blocks. More than REPLICA_SAMPLES_MAX are -E2BIG. */
-int marked_digest(const char *dir, struct marked_digests *out, struct sw_err *err);
+[[nodiscard]] int marked_digest(const char *dir, struct marked_digests *out, struct sw_err *err);
 /** marked_keep() - copy them durably to their offsets in the sparse file kept/@id.img, and list their numbers
  * in kept/@id.blocks. */
-int marked_keep(const char *dir, uint64_t id, struct sw_err *err);
+[[nodiscard]] int marked_keep(const char *dir, uint64_t id, struct sw_err *err);
 /** marked_discard() - delete all such files. */
-int marked_discard(const char *dir, struct sw_err *err);
+[[nodiscard]] int marked_discard(const char *dir, struct sw_err *err);
 
 #endif

@@ -115,8 +115,9 @@ void copy_read_marker(struct volume_copy *c);
 bool copy_is_in_use(const struct volume_copy *c);
 /** copy_in_begin(), copy_out_begin() - prepare the conversion of a local volume, or to one, for the job @j.
  * Return: 0 or a negative code. */
-int copy_in_begin(const struct volume_copy *c, struct replica_job *j, struct sw_err *err);
-int copy_out_begin(struct volume_copy *c, struct replica_job *j, struct sw_err *err);
+[[nodiscard]] int copy_in_begin(const struct volume_copy *c, struct replica_job *j,
+                                struct sw_err *err);
+[[nodiscard]] int copy_out_begin(struct volume_copy *c, struct replica_job *j, struct sw_err *err);
 /** copy_remove_converted() - remove the local volume whose files the copy has, once the leader has committed
  * the conversion. */
 void copy_remove_converted(const struct volume_copy *c);
@@ -125,7 +126,7 @@ void copy_remove_converted(const struct volume_copy *c);
 #define REPLICATION_PROBE_MS 10000
 /** replication_check_supported() - may this node create, attach and connect copies? Return: 0 or a negative
  * code. */
-int replication_check_supported(const struct replication *all, struct sw_err *err);
+[[nodiscard]] int replication_check_supported(const struct replication *all, struct sw_err *err);
 /** replication_probe() - begin to check the machine's support and free space, if that is due. */
 void replication_probe(struct replication *all);
 void copy_update_report(struct volume_copy *c, const struct drbd_status *s,

@@ -30,12 +30,12 @@ struct replica_job {
 const char *replica_step_name(enum replica_step step);
 
 /** replica_job_run(), replica_job_free() - for struct sw_work_ops, with a struct replica_job. */
-int replica_job_run(void *job, struct sw_err *err);
+[[nodiscard]] int replica_job_run(void *job, struct sw_err *err);
 void replica_job_free(void *job);
 
 /** replica_fail_io() - kill the containers that use the primary @d, and make all its I/O fail. It can then
  * be unmounted even if it was suspended. Return: 0; a negative code, and it can be repeated. */
-int replica_fail_io(const struct drbd_device *d, const char *bundles, const char *cgroup_parent,
-                    struct sw_err *err);
+[[nodiscard]] int replica_fail_io(const struct drbd_device *d, const char *bundles,
+                                  const char *cgroup_parent, struct sw_err *err);
 
 #endif

@@ -43,7 +43,8 @@ struct copy_options { /* all borrowed */
  * Return: SW_E_UNAVAILABLE; SW_E_PROTOCOL; SW_E_UNSUPPORTED for a tree that is too deep or contains
  * a mount point; SW_E_EXHAUSTED if it has too many files; -errno.
  */
-int copy_send(const struct copy_options *o, Swarm__V1__CopyVolume **volumes, struct sw_err *err);
+[[nodiscard]] int copy_send(const struct copy_options *o, Swarm__V1__CopyVolume **volumes,
+                            struct sw_err *err);
 
 struct copy_receiver; /* opaque; one thread at a time */
 
@@ -54,7 +55,8 @@ struct copy_receiver; /* opaque; one thread at a time */
  *
  * Return: 0; SW_E_UNAVAILABLE; SW_E_PROTOCOL; -ENOSPC if the volumes would not fit; -errno.
  */
-int copy_receiver_new(struct copy_receiver **out, const struct copy_options *o, struct sw_err *err);
+[[nodiscard]] int copy_receiver_new(struct copy_receiver **out, const struct copy_options *o,
+                                    struct sw_err *err);
 void copy_receiver_free(struct copy_receiver *r);
 
 struct copy_result {
@@ -71,15 +73,15 @@ struct copy_result {
  * Return: 0; SW_E_UNAVAILABLE; SW_E_PROTOCOL; SW_E_CORRUPT if the verification fails; -ENOSPC before
  * the disk is full; SW_E_EXHAUSTED; -errno.
  */
-int copy_receiver_pass(struct copy_receiver *r, bool final, struct copy_result *out,
-                       struct sw_err *err);
+[[nodiscard]] int copy_receiver_pass(struct copy_receiver *r, bool final, struct copy_result *out,
+                                     struct sw_err *err);
 
 /** copy_receiver_catch_up() - run passes until another one would not shorten the final pass.
  * Return: as copy_receiver_pass(). */
-int copy_receiver_catch_up(struct copy_receiver *r, struct sw_err *err);
+[[nodiscard]] int copy_receiver_catch_up(struct copy_receiver *r, struct sw_err *err);
 
 /** copy_receiver_finish() - run final passes until the copy equals the source. Return: as
  * copy_receiver_pass(); SW_E_CONFLICT if a process keeps using the frozen source. */
-int copy_receiver_finish(struct copy_receiver *r, struct sw_err *err);
+[[nodiscard]] int copy_receiver_finish(struct copy_receiver *r, struct sw_err *err);
 
 #endif

@@ -21,16 +21,16 @@ enum in_place_change {
 };
 
 /** in_place_compare() - compare the volumes with what the scan has found, except for the files of a partial copy. */
-int in_place_compare(struct local_copy *c, struct sw_err *err);
+[[nodiscard]] int in_place_compare(struct local_copy *c, struct sw_err *err);
 /** in_place_change() - what the last step has found for volume number @i. After in_place_begin(), the volumes to
  * read again are those that are not IN_PLACE_UNCHANGED. */
 enum in_place_change in_place_change(const struct local_copy *c, size_t i);
 
 /** in_place_begin() - mark the files of the volumes to read again. */
-int in_place_begin(struct local_copy *c, struct sw_err *err);
+[[nodiscard]] int in_place_begin(struct local_copy *c, struct sw_err *err);
 /** in_place_end() - set local_copy_result.changed_in_pause. */
-int in_place_end(struct local_copy *c, struct sw_err *err);
+[[nodiscard]] int in_place_end(struct local_copy *c, struct sw_err *err);
 /** in_place_finish() - mark the files again. */
-int in_place_finish(struct local_copy *c, struct sw_err *err);
+[[nodiscard]] int in_place_finish(struct local_copy *c, struct sw_err *err);
 
 #endif

@@ -88,7 +88,7 @@ bool copy_edit_set(struct copy_edit *e, uint64_t number, const uint8_t *digest);
 /** copy_edit_clear() - the blocks from @first to before @end are zero. Return: whether any was not. */
 bool copy_edit_clear(struct copy_edit *e, uint64_t first, uint64_t end);
 /** copy_edit_commit() - store the result in the file, which has @count blocks. Return: 0; -ENOMEM. */
-int copy_edit_commit(struct copy_edit *e, uint64_t count);
+[[nodiscard]] int copy_edit_commit(struct copy_edit *e, uint64_t count);
 
 /** copy_entry_has_block() - whether block @number of @file has @digest, as in copy_edit_set(). */
 bool copy_entry_has_block(const struct copy_entry *file, uint64_t number, const uint8_t *digest);

@@ -32,14 +32,16 @@ const char *copy_fd_path(int fd, char out[COPY_FD_PATH_MAX]);
  * Return: 0; COPY_GONE; COPY_LEASED; SW_E_UNSUPPORTED for a mount point; -errno.
  * syscalls: openat2
  */
-int copy_inode_open(struct copy_inode *out, int dir, const char *name, struct sw_err *err);
+[[nodiscard]] int copy_inode_open(struct copy_inode *out, int dir, const char *name,
+                                  struct sw_err *err);
 
 /** copy_inode_describe() - the metadata and access time of @i, without a name. Release @out with
  * pb_free(). Return: 0; -errno. */
-int copy_inode_describe(const struct copy_inode *i, Swarm__V1__CopyEntry **out, struct sw_err *err);
+[[nodiscard]] int copy_inode_describe(const struct copy_inode *i, Swarm__V1__CopyEntry **out,
+                                      struct sw_err *err);
 
 /** copy_inode_apply() - give @fd, opened as in struct copy_inode, the owner, extended attributes,
  * permissions and times of @m. It must have the type of @m. Return: 0; -errno. */
-int copy_inode_apply(int fd, const Swarm__V1__CopyEntry *m, struct sw_err *err);
+[[nodiscard]] int copy_inode_apply(int fd, const Swarm__V1__CopyEntry *m, struct sw_err *err);
 
 #endif

@@ -69,7 +69,7 @@ void local_copy_unref(struct local_copy *c);
 void local_copy_cancel(struct local_copy *c);
 
 /** local_copy_scan() - set the results, as if all volumes were live. Return: as local_copy_prepare(). */
-int local_copy_scan(struct local_copy *c, struct sw_err *err);
+[[nodiscard]] int local_copy_scan(struct local_copy *c, struct sw_err *err);
 /** local_copy_skip() - after the scan: treat volume number @i as live. */
 void local_copy_skip(struct local_copy *c, size_t i);
 /** local_copy_place() - after the scan: copy volume number @i into @dir, which is like that of local_copy_new(). */
@@ -87,16 +87,16 @@ void local_copy_wait_for_removals(const struct local_copy *c);
  * shorten the final one.
  * Return: 0; -ENOSPC before the disk is full; SW_E_UNSUPPORTED for a tree that is too deep; SW_E_CONFLICT
  * if a volume was replaced; SW_E_CANCELED; -errno. */
-int local_copy_prepare(struct local_copy *c, struct sw_err *err);
+[[nodiscard]] int local_copy_prepare(struct local_copy *c, struct sw_err *err);
 /** local_copy_needs_pause() - false if nothing has changed meanwhile, so that no final pass is needed. */
 bool local_copy_needs_pause(const struct local_copy *c);
 /** local_copy_expected_pause_ns() - how long the last pass of local_copy_prepare() took. */
 int64_t local_copy_expected_pause_ns(const struct local_copy *c);
 /** local_copy_final_pass() - copy the rest. Return: as local_copy_prepare(). */
-int local_copy_final_pass(struct local_copy *c, struct sw_err *err);
+[[nodiscard]] int local_copy_final_pass(struct local_copy *c, struct sw_err *err);
 /** local_copy_finish() - build the trees. Return: as local_copy_prepare(); -EAGAIN if a volume that
  * seemed unchanged has changed, in which case the steps can be repeated. */
-int local_copy_finish(struct local_copy *c, struct sw_err *err);
+[[nodiscard]] int local_copy_finish(struct local_copy *c, struct sw_err *err);
 
 /** local_copy_result() - of volume number @i, after a step. Borrowed. */
 const struct local_copy_result *local_copy_result(const struct local_copy *c, size_t i);

@@ -11,6 +11,7 @@
 /** local_call_in_child() - call @run(@data) in a child process, and wait for it; not on the loop. The child has none
  * of the caller's descriptors, and its changes to memory are lost.
  * Return: 0; the error of @run; -errno; SW_E_INTERNAL if the child has died. */
-int local_call_in_child(int (*run)(void *data, struct sw_err *err), void *data, struct sw_err *err);
+[[nodiscard]] int local_call_in_child(int (*run)(void *data, struct sw_err *err), void *data,
+                                      struct sw_err *err);
 
 #endif

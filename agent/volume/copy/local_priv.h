@@ -59,9 +59,9 @@ struct local_copy {
 
 /* local.c; any thread */
 /** local_check_cancel() - Return: 0; SW_E_CANCELED. */
-int local_check_cancel(const struct local_copy *c, struct sw_err *err);
+[[nodiscard]] int local_check_cancel(const struct local_copy *c, struct sw_err *err);
 /** local_reserve() - call it before @bytes are written. Return: 0; -ENOSPC. */
-int local_reserve(struct local_copy *c, uint64_t bytes, struct sw_err *err);
+[[nodiscard]] int local_reserve(struct local_copy *c, uint64_t bytes, struct sw_err *err);
 /** local_rest_has_changed() - whether more than its busy files may have changed from the scan to the last pass. */
 bool local_rest_has_changed(const struct local_volume *v);
 
@@ -74,17 +74,17 @@ enum local_pass {
     LOCAL_MARK, /* the same, but it sets the ctime of each file that was recent at the first scan */
 };
 /** local_pass() - walk @v, and set all of @v->result but the path. Return: as local_copy_prepare(). */
-int local_pass(struct local_copy *c, struct local_volume *v, enum local_pass kind,
-               struct sw_err *err);
+[[nodiscard]] int local_pass(struct local_copy *c, struct local_volume *v, enum local_pass kind,
+                             struct sw_err *err);
 
 /** local_run_pass() - local_pass() or local_pass_in_child(), as @v needs. */
-int local_run_pass(struct local_copy *c, struct local_volume *v, enum local_pass kind,
-                   struct sw_err *err);
+[[nodiscard]] int local_run_pass(struct local_copy *c, struct local_volume *v, enum local_pass kind,
+                                 struct sw_err *err);
 
 /* local_child.c */
 /** local_pass_in_child() - local_pass() in a child process. syscalls: clone, kill, wait4 */
-int local_pass_in_child(struct local_copy *c, struct local_volume *v, enum local_pass kind,
-                        struct sw_err *err);
+[[nodiscard]] int local_pass_in_child(struct local_copy *c, struct local_volume *v,
+                                      enum local_pass kind, struct sw_err *err);
 
 /* local_file.c */
 struct local_file {
@@ -96,13 +96,15 @@ struct local_file {
     bool start_writeback;
 };
 /** local_file_update() - give the copy the contents of the source. Return: as local_copy_prepare(). */
-int local_file_update(struct local_copy *c, const struct local_file *f, struct sw_err *err);
+[[nodiscard]] int local_file_update(struct local_copy *c, const struct local_file *f,
+                                    struct sw_err *err);
 
 /* local_listing.c. These append to @listing, which may be NULL. Errors are left to ferror(3). */
 void local_listing_begin_dir(FILE *listing, const char *name);
 void local_listing_add_file(FILE *listing, const char *name, const char *key);
 void local_listing_end_dir(FILE *listing, const Swarm__V1__CopyEntry *metadata);
 /** local_listing_build() - create @v->tree and remove @v->inodes. Return: as local_copy_prepare(). */
-int local_listing_build(struct local_copy *c, const struct local_volume *v, struct sw_err *err);
+[[nodiscard]] int local_listing_build(struct local_copy *c, const struct local_volume *v,
+                                      struct sw_err *err);
 
 #endif

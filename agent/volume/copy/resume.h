@@ -10,9 +10,10 @@
 
 /** copy_resume_send() - on the target: read the volumes, and add the disk space that their files
  * take to @used_bytes. Return: 0; as copy_receiver_new(). */
-int copy_resume_send(struct copy_context *c, uint64_t *used_bytes, struct sw_err *err);
+[[nodiscard]] int copy_resume_send(struct copy_context *c, uint64_t *used_bytes,
+                                   struct sw_err *err);
 
 /** copy_resume_receive() - on the source. Return: 0; as copy_send(). */
-int copy_resume_receive(struct copy_context *c, struct sw_err *err);
+[[nodiscard]] int copy_resume_receive(struct copy_context *c, struct sw_err *err);
 
 #endif

@@ -65,18 +65,18 @@ void copy_wire_fini(struct copy_wire *w);
 /* These return 0; SW_E_UNAVAILABLE if the connection has ended; SW_E_PROTOCOL; -ENOMEM. */
 
 /** copy_wire_put() - send a frame. It may stay in a buffer until copy_wire_flush(). */
-int copy_wire_put(struct copy_wire *w, enum copy_frame_type type, uint64_t value,
-                  const void *payload, size_t len, struct sw_err *err);
+[[nodiscard]] int copy_wire_put(struct copy_wire *w, enum copy_frame_type type, uint64_t value,
+                                const void *payload, size_t len, struct sw_err *err);
 /** copy_wire_put_msg() - the same, with a protobuf message as the payload. */
-int copy_wire_put_msg(struct copy_wire *w, enum copy_frame_type type, const void *msg,
-                      struct sw_err *err);
-int copy_wire_flush(struct copy_wire *w, struct sw_err *err);
+[[nodiscard]] int copy_wire_put_msg(struct copy_wire *w, enum copy_frame_type type, const void *msg,
+                                    struct sw_err *err);
+[[nodiscard]] int copy_wire_flush(struct copy_wire *w, struct sw_err *err);
 /** copy_wire_get() - wait for the next frame. */
-int copy_wire_get(struct copy_wire *w, struct copy_frame *out, struct sw_err *err);
+[[nodiscard]] int copy_wire_get(struct copy_wire *w, struct copy_frame *out, struct sw_err *err);
 
 /** copy_frame_name() - the payload of @f as a string, borrowed; "" if it is not one. */
 const char *copy_frame_name(const struct copy_frame *f);
 /** copy_frame_refuse() - describe a frame that is invalid or out of place. Return: SW_E_PROTOCOL. */
-int copy_frame_refuse(const struct copy_frame *f, struct sw_err *err);
+[[nodiscard]] int copy_frame_refuse(const struct copy_frame *f, struct sw_err *err);
 
 #endif

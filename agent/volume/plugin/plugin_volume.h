@@ -48,7 +48,7 @@ void plugin_volumes_recover(struct volumes *all, bool (*is_alive)(void *arg, con
  *
  * Return: 0; -errno; SW_E_UNAVAILABLE if some Unmounts are left for the next swarmd.
  */
-int plugin_volumes_unmount_all(struct uv_loop_s *loop, struct plugins *plugins, const char *dir,
-                               uint64_t wait_ms, struct sw_err *err);
+[[nodiscard]] int plugin_volumes_unmount_all(struct uv_loop_s *loop, struct plugins *plugins,
+                                             const char *dir, uint64_t wait_ms, struct sw_err *err);
 
 #endif

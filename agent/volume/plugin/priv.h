@@ -52,7 +52,7 @@ void volume_entry_confirm(struct volume_entry *e, const json_t *reported);
 
 /* record.c */
 /** volume_entries_load() - add the stored volumes. Return: 0; -errno. */
-int volume_entries_load(struct volumes *all, struct sw_err *err);
+[[nodiscard]] int volume_entries_load(struct volumes *all, struct sw_err *err);
 /** volume_entry_save() - write or delete the file of @e and sync it, then call @done. */
 void volume_entry_save(struct volume_entry *e, volume_done *done, void *arg);
 void volume_entry_cancel_save(struct volume_entry *e);

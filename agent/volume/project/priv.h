@@ -43,12 +43,12 @@ struct project_items { /* parents first; a zeroed struct is empty */
 };
 
 /** project_archive_expand() - if @archive is compressed, replace it. Return: 0; SW_E_INVALID; -ENOMEM. */
-int project_archive_expand(struct sw_buf *archive, struct sw_err *err);
+[[nodiscard]] int project_archive_expand(struct sw_buf *archive, struct sw_err *err);
 /** project_items_read() - list the directories above the valid @subpath, and then the entries of @archive.
  * An empty buffer stands for an empty directory. Release @out also after a failure.
  * Return: 0; SW_E_INVALID; SW_E_PROTOCOL. */
-int project_items_read(struct project_items *out, const char *subpath, const struct sw_buf *archive,
-                       struct sw_err *err);
+[[nodiscard]] int project_items_read(struct project_items *out, const char *subpath,
+                                     const struct sw_buf *archive, struct sw_err *err);
 void project_items_fini(struct project_items *items);
 
 /* ---- disk.c ---- */
@@ -61,19 +61,20 @@ struct project_file {
 
 /** project_file_open() - open @path below @dir without following links. Release @f with project_file_close(), also
  * after a failure. Return: 0, also if the path does not exist; -errno. */
-int project_file_open(struct project_file *f, int dir, const char *path);
+[[nodiscard]] int project_file_open(struct project_file *f, int dir, const char *path);
 void project_file_close(struct project_file *f);
 /** project_file_read() - append the content of a regular file to @out. */
-int project_file_read(const struct project_file *f, size_t max_bytes, struct sw_buf *out);
-int project_file_chmod(const struct project_file *f, mode_t mode);
+[[nodiscard]] int project_file_read(const struct project_file *f, size_t max_bytes,
+                                    struct sw_buf *out);
+[[nodiscard]] int project_file_chmod(const struct project_file *f, mode_t mode);
 /** project_file_link() - give it the further @name in @dir. */
-int project_file_link(const struct project_file *f, int dir, const char *name);
+[[nodiscard]] int project_file_link(const struct project_file *f, int dir, const char *name);
 /** project_file_matches() - whether it has the type and content of @e. An unreadable file does not. */
 bool project_file_matches(const struct project_file *f, const Swarm__V1__ProjectEntry *e);
 /** project_open_dir() - open a directory for reading. Return: a descriptor; -errno. */
-int project_open_dir(int dir, const char *path);
+[[nodiscard]] int project_open_dir(int dir, const char *path);
 /** project_make_dir() - likewise, but create it if it is missing. */
-int project_make_dir(int dir, const char *name);
+[[nodiscard]] int project_make_dir(int dir, const char *name);
 /** project_previous_name() - the name in PROJECT_PREVIOUS of a file with this digest, for sw_free(). */
 char *project_previous_name(const uint8_t *sha256, size_t len);
 /** project_previous_is_written() - whether such a file no longer has the content that it is named after. */
@@ -92,7 +93,7 @@ struct project_volume {
 
 /** project_volume_open() - lock the directory @path with LOCK_SH or LOCK_EX, and load its manifest. One that
  * is missing or invalid counts as empty. Release @v also after a failure. */
-int project_volume_open(struct project_volume *v, const char *path, int lock);
+[[nodiscard]] int project_volume_open(struct project_volume *v, const char *path, int lock);
 void project_volume_close(struct project_volume *v);
 /** project_manifest_decode() - Return: release with pb_free(); NULL if it is invalid. */
 Swarm__V1__ProjectManifest *project_manifest_decode(const uint8_t *data, size_t len);
@@ -101,7 +102,7 @@ Swarm__V1__ProjectEntry *project_manifest_entry(struct project_volume *v, const 
 /** project_manifest_set() - copy @e into the entry with its path. */
 void project_manifest_set(struct project_volume *v, const Swarm__V1__ProjectEntry *e);
 /** project_manifest_save() - replace the file in the directory @records atomically, and sync it. */
-int project_manifest_save(const struct project_volume *v, int records);
+[[nodiscard]] int project_manifest_save(const struct project_volume *v, int records);
 /** project_manifest_has_mount_point() - whether one is at or below @path. */
 bool project_manifest_has_mount_point(const struct project_volume *v, const char *path);
 /** project_same_content() - whether two entries have the same type and content. */
@@ -136,6 +137,6 @@ bool project_link_from_peer(const struct project_update *u, const struct project
 
 /** project_import() - if the directory @root is an ordinary volume, move its content to SW_PROJECT_ROOT.
  * With @is_file, its only entry gets that name. */
-int project_import(int root, bool is_file);
+[[nodiscard]] int project_import(int root, bool is_file);
 
 #endif

@@ -46,12 +46,13 @@ struct project_update {          /* owns its members; release with project_updat
  * another version. The result is valid after a failure too.
  * Return: 0; PROJECT_NEEDS_ARCHIVE, and nothing has changed; SW_E_INVALID or SW_E_PROTOCOL for the archive;
  * -errno. */
-int project_update(struct project_update *u, struct sw_err *err);
+[[nodiscard]] int project_update(struct project_update *u, struct sw_err *err);
 void project_update_fini(struct project_update *u);
 /** project_permit_replacing() - let the next update that changes @path in the directory @volume do so although it
  * holds data, if its archive has the SHA-256 @archive. Return: 0; -errno. */
-int project_permit_replacing(const char *volume, const char *path,
-                             const uint8_t archive[SW_SHA256_BYTES], struct sw_err *err);
+[[nodiscard]] int project_permit_replacing(const char *volume, const char *path,
+                                           const uint8_t archive[SW_SHA256_BYTES],
+                                           struct sw_err *err);
 
 /** project_has_records() - whether project_update() has been used on the directory @volume. */
 bool project_has_records(const char *volume);
@@ -61,13 +62,13 @@ Swarm__V1__MountContent project_compare(const char *volume, size_t *entries);
 
 /** project_mark_as_content() - the new, empty volume @root is to get the content of a mounted directory, which may consist of
  * an entry named SW_PROJECT_ROOT. An export with records is still recognized. Return: 0; -errno. */
-int project_mark_as_content(int root);
+[[nodiscard]] int project_mark_as_content(int root);
 /** project_is_ambiguous() - whether @root has no records, and yet counts as a project's volume because of its directory
  * SW_PROJECT_ROOT. That is right for a backup by an archive command, but may also be the content of a mount. It blocks. */
 bool project_is_ambiguous(int root);
 /** project_prepare_copy() - if the staged directory @root has a project's files, delete what concerns only the stack that
  * they come from: kept files, all records but the manifest, and single untracked files that its deploy has sent and that are
  * unchanged. It blocks. Return: 0; -errno. */
-int project_prepare_copy(int root);
+[[nodiscard]] int project_prepare_copy(int root);
 
 #endif

@@ -19,8 +19,8 @@ void streams_free(struct streams *all);
  * @outcome: borrowed until the request ends. Its code is STREAMS_OPEN until then, and afterwards
  *           the result that client_stream() would have returned.
  */
-int streams_add(struct streams *all, struct client *c, const struct client_stream *s,
-                struct sw_err *outcome, struct sw_err *err);
+[[nodiscard]] int streams_add(struct streams *all, struct client *c, const struct client_stream *s,
+                              struct sw_err *outcome, struct sw_err *err);
 #define STREAMS_OPEN 1
 /** streams_turn() - wait up to @ms milliseconds for data or a signal, then run the callbacks. */
 void streams_turn(struct streams *all, int ms);

@@ -12,11 +12,12 @@
 
 /** build_fields() - parse "id=a,src=b" and add the fields to the object @out. @known is the
  * NULL-terminated list of valid keys. Return: 0; SW_E_INVALID. */
-int build_fields(const char *text, const char *const *known, json_t *out, struct sw_err *err);
+[[nodiscard]] int build_fields(const char *text, const char *const *known, json_t *out,
+                               struct sw_err *err);
 /** build_sources() - set the context, the Dockerfile and the named contexts (--build-context) of
  * @o. @dockerfile is as for build_session(). */
-int build_sources(struct solve_request *o, const struct args *args, const char *dockerfile,
-                  struct sw_err *err);
+[[nodiscard]] int build_sources(struct solve_request *o, const struct args *args,
+                                const char *dockerfile, struct sw_err *err);
 
 /* The ssh-agent processes that were started for key files. Initialize with {0}. */
 struct build_agents {
@@ -25,8 +26,8 @@ struct build_agents {
     size_t n;
 };
 /** build_secrets() - apply --secret and --ssh. Call build_agents_fini() even after a failure. */
-int build_secrets(struct solve_request *o, const struct args *args, struct build_agents *agents,
-                  struct sw_err *err);
+[[nodiscard]] int build_secrets(struct solve_request *o, const struct args *args,
+                                struct build_agents *agents, struct sw_err *err);
 void build_agents_fini(struct build_agents *agents);
 
 /* The destination of the result. Initialize with {0}. No file or directory is created until the
@@ -39,10 +40,10 @@ struct build_output {
 };
 /** build_output_open() - apply --output, --tag and --push. Call build_output_fini() even after a
  * failure. */
-int build_output_open(struct build_output *out, struct solve_request *o, const struct args *args,
-                      struct sw_err *err);
+[[nodiscard]] int build_output_open(struct build_output *out, struct solve_request *o,
+                                    const struct args *args, struct sw_err *err);
 /** build_output_end() - finish writing the output. Return: 0; -errno; SW_E_PROTOCOL. */
-int build_output_end(struct build_output *out, struct sw_err *err);
+[[nodiscard]] int build_output_end(struct build_output *out, struct sw_err *err);
 void build_output_fini(struct build_output *out);
 
 /* A request, and the resources that it uses. Initialize with {0}, and do not move it. */
@@ -53,8 +54,8 @@ struct build_job {
 };
 /** build_job_open() - convert @args. @dockerfile is as for build_session(). Call build_job_fini() even
  * after a failure. */
-int build_job_open(struct build_job *job, struct cli *cli, const struct args *args,
-                   const char *dockerfile, struct sw_err *err);
+[[nodiscard]] int build_job_open(struct build_job *job, struct cli *cli, const struct args *args,
+                                 const char *dockerfile, struct sw_err *err);
 void build_job_fini(struct build_job *job); /* it is {0} afterwards */
 
 #endif

@@ -24,6 +24,6 @@
 
 /** acme_options_read() - set a member of the object @settings for each of those options that is given.
  * Return: 0; SW_E_INVALID or -errno for a file. */
-int acme_options_read(const struct args *args, json_t *settings, struct sw_err *err);
+[[nodiscard]] int acme_options_read(const struct args *args, json_t *settings, struct sw_err *err);
 
 #endif

@@ -10,7 +10,7 @@
 
 /** cert_file_read_pem() - append the blocks of the file @path ("-" for standard input) to @out.
  * Return: 0; SW_E_INVALID, naming the file and line; -errno. */
-int cert_file_read_pem(const char *path, struct sw_buf *out, struct sw_err *err);
+[[nodiscard]] int cert_file_read_pem(const char *path, struct sw_buf *out, struct sw_err *err);
 
 /**
  * cert_file_parse_eab() - set EABKeyID and EABKey in the object @settings
@@ -19,6 +19,6 @@ int cert_file_read_pem(const char *path, struct sw_buf *out, struct sw_err *err)
  *
  * Return: 0; SW_E_INVALID, with a message that quotes nothing.
  */
-int cert_file_parse_eab(struct sw_buf *text, json_t *settings, struct sw_err *err);
+[[nodiscard]] int cert_file_parse_eab(struct sw_buf *text, json_t *settings, struct sw_err *err);
 
 #endif

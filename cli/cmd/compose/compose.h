@@ -54,11 +54,12 @@ enum {
 };
 /** compose_with() - open the project that the options select and run @fn on it. @how is a
  * combination of the flags above. */
-int compose_with(struct cli *cli, const struct args *args, unsigned how, compose_fn *fn,
-                 struct sw_err *err);
+[[nodiscard]] int compose_with(struct cli *cli, const struct args *args, unsigned how,
+                               compose_fn *fn, struct sw_err *err);
 /** compose_find_files() - set the directory, files, variables and profiles of @x from its options and
  * the environment. Release them with compose_files_fini(). Return: 0; the error of an env file. */
-int compose_find_files(struct composing *x, const struct compose_world *w, struct sw_err *err);
+[[nodiscard]] int compose_find_files(struct composing *x, const struct compose_world *w,
+                                     struct sw_err *err);
 void compose_files_fini(struct composing *x);
 /** compose_default_dir() - the nearest directory at or above the working directory that has a compose file
  * with a default name. Return: NULL if there is none. */
@@ -84,9 +85,10 @@ void compose_set_labels(const struct composing *x, json_t *body, const char *kin
                         const json_t *hashed);
 char *compose_hash(const json_t *hashed); /* returned */
 /** compose_list() - GET @path, filtered by the project label. @out: returned. */
-int compose_list(struct composing *x, const char *path, json_t **out, struct sw_err *err);
+[[nodiscard]] int compose_list(struct composing *x, const char *path, json_t **out,
+                               struct sw_err *err);
 /** compose_refresh() - reload @x->containers from the daemon. */
-int compose_refresh(struct composing *x, struct sw_err *err);
+[[nodiscard]] int compose_refresh(struct composing *x, struct sw_err *err);
 /** compose_replicas() - the containers of @service, or of all selected services if it is NULL.
  * One-off containers are excluded. @states: a list like "running paused"; NULL for any.
  * Returned. */
@@ -95,8 +97,8 @@ json_t *compose_replicas(const struct composing *x, const char *service, const c
 json_t *compose_orphans(const struct composing *x);
 /** compose_pick() - the replica that --index selects, or else the first. @id: borrowed.
  * Return: 0; SW_E_NOT_FOUND. */
-int compose_pick(const struct composing *x, const char *service, const char *states,
-                 const char **id, struct sw_err *err);
+[[nodiscard]] int compose_pick(const struct composing *x, const char *service, const char *states,
+                               const char **id, struct sw_err *err);
 /** compose_report() - print a progress line like " Container p-web-1 Started" to standard error. */
 void compose_report(struct composing *x, const char *kind, const char *name, const char *what);
 /** compose_report_begin() - likewise for " Container p-web-1 Starting", but only with
@@ -117,10 +119,11 @@ enum compose_action {
 /** compose_act() - apply @action to all @containers concurrently. Runs their lifecycle hooks and
  * honours --timeout, --signal and --volumes. Return: 0, or the first error, once all requests have
  * finished. */
-int compose_act(struct composing *x, enum compose_action action, const json_t *containers,
-                struct sw_err *err);
+[[nodiscard]] int compose_act(struct composing *x, enum compose_action action,
+                              const json_t *containers, struct sw_err *err);
 /** compose_discard() - stop and remove @containers. */
-int compose_discard(struct composing *x, const json_t *containers, struct sw_err *err);
+[[nodiscard]] int compose_discard(struct composing *x, const json_t *containers,
+                                  struct sw_err *err);
 
 /* ---- creating images, networks, volumes and containers --------------------------------------- */
 
@@ -143,11 +146,11 @@ void compose_build_options(const json_t *service, const char *name, struct strv 
 /** compose_wants_tty() - as set by -T or -t; by default, whether stdin and stdout are terminals. */
 bool compose_wants_tty(const struct args *args);
 /** compose_build_one() - build the image of @service, passing on the command's build options. */
-int compose_build_one(struct composing *x, const char *service, struct sw_err *err);
+[[nodiscard]] int compose_build_one(struct composing *x, const char *service, struct sw_err *err);
 /** compose_content() - the data of a secret or config that is defined by "content" or
  * "environment". @out: borrowed. Return: 0; SW_E_INVALID. */
-int compose_content(struct composing *x, const char *section, const char *key, const char **out,
-                    struct sw_err *err);
+[[nodiscard]] int compose_content(struct composing *x, const char *section, const char *key,
+                                  const char **out, struct sw_err *err);
 
 /** compose_hashed() - the part of @service that goes into the config hash. If it changes, the
  * containers are recreated. Returned. */
@@ -161,22 +164,23 @@ struct compose_replica {
     const json_t *predecessor;
 };
 /** compose_body() - the body for POST /containers/create. @out: returned. */
-int compose_body(struct composing *x, const struct compose_replica *r, json_t **out,
-                 struct sw_err *err);
+[[nodiscard]] int compose_body(struct composing *x, const struct compose_replica *r, json_t **out,
+                               struct sw_err *err);
 /** compose_make() - create the container and copy its secrets and configs into it. If that fails,
  * the container is removed again. @id: returned. */
-int compose_make(struct composing *x, const struct compose_replica *r, json_t *body, char **id,
-                 struct sw_err *err);
+[[nodiscard]] int compose_make(struct composing *x, const struct compose_replica *r, json_t *body,
+                               char **id, struct sw_err *err);
 
 /* ---- compose_start.c ------------------------------------------------------------------------- */
 
 compose_fn compose_start_chosen; /* in dependency order; with --wait, waits for health */
 /** compose_await_dependencies() - wait until the selected dependencies of @service meet their depends_on
  * conditions. */
-int compose_await_dependencies(struct composing *x, const char *service, struct sw_err *err);
+[[nodiscard]] int compose_await_dependencies(struct composing *x, const char *service,
+                                             struct sw_err *err);
 /** compose_hooks() - run the service's hooks of type @which ("post_start") in @container. */
-int compose_hooks(struct composing *x, const json_t *container, const char *which,
-                  struct sw_err *err);
+[[nodiscard]] int compose_hooks(struct composing *x, const json_t *container, const char *which,
+                                struct sw_err *err);
 
 /* ---- compose_follow.c ------------------------------------------------------------------------ */
 
@@ -187,16 +191,17 @@ struct follow_end {
 };
 /** compose_follow() - make compose_poll() print the logs of @services (copied) from now on. If
  * @past is set, existing output is printed too, as limited by --tail and --since. */
-int compose_follow(struct composing *x, const struct strv *services, bool past, struct sw_err *err);
+[[nodiscard]] int compose_follow(struct composing *x, const struct strv *services, bool past,
+                                 struct sw_err *err);
 /** compose_poll() - wait up to @ms milliseconds, processing responses and logs. */
-int compose_poll(struct composing *x, int ms, struct sw_err *err);
+[[nodiscard]] int compose_poll(struct composing *x, int ms, struct sw_err *err);
 compose_fn compose_follow_refresh; /* check for started containers immediately */
 /** compose_followed() - the state as of the last compose_poll(). Borrowed. */
 const struct follow_end *compose_followed(const struct composing *x);
 void compose_follow_free(struct follow *f);
 /** compose_interrupts() - the number of SIGINT and SIGTERM signals that an attached "up" has
  * received. */
-int compose_interrupts(void);
+[[nodiscard]] int compose_interrupts(void);
 
 /* ---- the commands ---------------------------------------------------------------------------- */
 
@@ -212,6 +217,6 @@ compose_fn compose_exec, compose_attach, compose_cp, compose_top, compose_stats,
     compose_volumes, compose_wait;
 /* compose_show.c */
 compose_fn compose_ps, compose_port, compose_images, compose_config;
-int compose_ls(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int compose_ls(struct cli *cli, const struct args *args, struct sw_err *err);
 
 #endif

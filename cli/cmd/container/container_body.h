@@ -11,18 +11,18 @@
  * @args: the operands are the image, the command and its arguments
  * @out:  returned; release with json_decref()
  */
-int container_body(const struct cli *cli, const struct args *args, json_t **out,
-                   struct sw_err *err);
+[[nodiscard]] int container_body(const struct cli *cli, const struct args *args, json_t **out,
+                                 struct sw_err *err);
 
 /** container_security() - add @given, in the syntax of --security-opt, to @body. Seccomp profiles
  * are read from their files and sent inline. */
-int container_security(json_t *body, const struct strv *given, struct sw_err *err);
+[[nodiscard]] int container_security(json_t *body, const struct strv *given, struct sw_err *err);
 
 /** container_limits() - set the resource limits (CPU, memory ...) in the HostConfig @host. Shared
  * with "update". */
 void container_limits(json_t *host, const struct args *args);
 /** container_networks() - set HostConfig.NetworkMode and NetworkingConfig in @body from --network
  * and the related options. */
-int container_networks(json_t *body, const struct args *args, struct sw_err *err);
+[[nodiscard]] int container_networks(json_t *body, const struct args *args, struct sw_err *err);
 
 #endif

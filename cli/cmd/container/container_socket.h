@@ -12,15 +12,16 @@
  * @auths: the credentials to pass to socket_put_credentials(); returned, release with json_decref(). Left
  *         unchanged if there are none.
  */
-int socket_prepare(const struct cli *cli, json_t *body, json_t **auths, struct sw_err *err);
+[[nodiscard]] int socket_prepare(const struct cli *cli, json_t *body, json_t **auths,
+                                 struct sw_err *err);
 /** socket_put_credentials() - write @auths into the container. Call it between create and start. */
-int socket_put_credentials(struct client *c, const char *id, const json_t *auths,
-                           struct sw_err *err);
+[[nodiscard]] int socket_put_credentials(struct client *c, const char *id, const json_t *auths,
+                                         struct sw_err *err);
 
 /** container_put_file() - write @e->size bytes of @content to the file @e->path in a container.
  * Missing parent directories are created. With swarmd, but not with dockerd, the root file system
  * may be read-only if the container is not running. */
-int container_put_file(struct client *c, const char *id, const struct tar_entry *e,
-                       const void *content, struct sw_err *err);
+[[nodiscard]] int container_put_file(struct client *c, const char *id, const struct tar_entry *e,
+                                     const void *content, struct sw_err *err);
 
 #endif

@@ -22,6 +22,7 @@ struct foreground {
  *
  * Return: 0; TERMINAL_DETACHED; < 0 with @err filled.
  */
-int foreground(struct cli *cli, const struct foreground *f, int *status, struct sw_err *err);
+[[nodiscard]] int foreground(struct cli *cli, const struct foreground *f, int *status,
+                             struct sw_err *err);
 
 #endif

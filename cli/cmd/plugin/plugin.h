@@ -7,11 +7,12 @@
 
 /** plugin_set() - apply the operands of @args after the first to the plugin @name.
  * Return: as client_call(). */
-int plugin_set(struct cli *cli, const char *name, const struct args *args, struct sw_err *err);
+[[nodiscard]] int plugin_set(struct cli *cli, const char *name, const struct args *args,
+                             struct sw_err *err);
 
-int plugin_run_create(struct cli *cli, const struct args *args, struct sw_err *err);
-int plugin_run_install(struct cli *cli, const struct args *args, struct sw_err *err);
-int plugin_run_push(struct cli *cli, const struct args *args, struct sw_err *err);
-int plugin_run_upgrade(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int plugin_run_create(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int plugin_run_install(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int plugin_run_push(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int plugin_run_upgrade(struct cli *cli, const struct args *args, struct sw_err *err);
 
 #endif

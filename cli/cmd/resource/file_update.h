@@ -7,7 +7,7 @@
 
 /** file_read() - set the "Data" of @spec to the content of @path ("-" for standard input).
  * Return: 0; SW_E_INVALID if it is empty or too large; -errno. */
-int file_read(const char *kind, const char *path, json_t *spec, struct sw_err *err);
+[[nodiscard]] int file_read(const char *kind, const char *path, json_t *spec, struct sw_err *err);
 
 struct file_post { /* all borrowed */
     const char *kind;
@@ -21,11 +21,12 @@ struct file_post { /* all borrowed */
 
 /** file_post() - send the update. Return: 0; FILE_NEW_CONTENT if the content changed; otherwise as
  * client_call(). */
-int file_post(struct cli *cli, const struct file_post *p, struct sw_err *err);
+[[nodiscard]] int file_post(struct cli *cli, const struct file_post *p, struct sw_err *err);
 
 /** file_update() - run "secret update" or "config update". Return: 0; 1 if a service did not
  * converge, which has been reported; < 0 on errors. */
-int file_update(struct cli *cli, const struct args *args, const char *kind, struct sw_err *err);
+[[nodiscard]] int file_update(struct cli *cli, const struct args *args, const char *kind,
+                              struct sw_err *err);
 extern const struct option file_update_options[];
 
 #endif

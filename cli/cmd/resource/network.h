@@ -7,7 +7,7 @@
 
 /** network_ipam() - the options subnet, gateway, ip-range and aux-address as IPAM.Config entries.
  * Each gateway and range goes to the subnet that holds it. */
-int network_ipam(const struct args *args, json_t *config, struct sw_err *err);
+[[nodiscard]] int network_ipam(const struct args *args, json_t *config, struct sw_err *err);
 /** network_strings() - append the values of @option to @out. The option may be repeated, and each
  * value may be a comma-separated list. */
 void network_strings(const struct args *args, const char *option, struct strv *out);

@@ -7,23 +7,23 @@
 #include "cli/cmd/common.h"
 
 /** volume_ls_all_nodes() - "volume ls --all-nodes". Return: 1 if the list is incomplete. */
-int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err *err);
 /** volume_export_run() - "volume export". */
-int volume_export_run(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int volume_export_run(struct cli *cli, const struct args *args, struct sw_err *err);
 /** volume_import_run() - "volume import". */
-int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *err);
 /** volume_open_archive() - open @file for an import; "" and "-" are standard input, unless that is a terminal.
  * @fd: returned. Return: 0; SW_E_INVALID; -errno. */
-int volume_open_archive(const char *file, int *fd, struct sw_err *err);
+[[nodiscard]] int volume_open_archive(const char *file, int *fd, struct sw_err *err);
 
 /* volume_move.c - the commands "volume move" and "volume moves". */
 extern const struct option volume_move_options[];
 
 /** volume_move_run() - start a move and show its progress, or cancel one. The move does not depend
  * on the client. Return: as command.run. */
-int volume_move_run(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int volume_move_run(struct cli *cli, const struct args *args, struct sw_err *err);
 /** volume_moves_run() - list the current and recent moves. Return: as command.run. */
-int volume_moves_run(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int volume_moves_run(struct cli *cli, const struct args *args, struct sw_err *err);
 
 /** volume_move_warn_drain() - print to standard error what the drain of @node (an ID or name) means
  * for its volumes, if anything. Errors are ignored. */
@@ -34,8 +34,8 @@ extern const struct option volume_restore_options[];
 
 /** volume_restore_run() - start a restore and show its progress, or cancel one. The restore does not depend on
  * the client. Return: as command.run. */
-int volume_restore_run(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int volume_restore_run(struct cli *cli, const struct args *args, struct sw_err *err);
 /** volume_restores_run() - list the current and recent restores. Return: as command.run. */
-int volume_restores_run(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int volume_restores_run(struct cli *cli, const struct args *args, struct sw_err *err);
 
 #endif

@@ -32,8 +32,8 @@ void volume_tasks_expect(struct volume_tasks *t, char *const *volumes, size_t n,
  *
  * Return: 0; < 0, with a message that says that the operation itself succeeded.
  */
-int volume_tasks_wait(struct volume_tasks *t, struct cli *cli, const char *node_id,
-                      int64_t timeout_ns, const char *operation, struct sw_err *err);
+[[nodiscard]] int volume_tasks_wait(struct volume_tasks *t, struct cli *cli, const char *node_id,
+                                    int64_t timeout_ns, const char *operation, struct sw_err *err);
 void volume_tasks_fini(struct volume_tasks *t);
 
 #endif

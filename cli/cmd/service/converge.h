@@ -30,8 +30,8 @@ struct converge_input {
 };
 
 /** converge_step() - draw and judge. Return: 0, *converged set; SW_E_INVALID for an odd service. */
-int converge_step(struct converge *c, const struct converge_input *in, struct progress *p,
-                  bool *converged, struct sw_err *err);
+[[nodiscard]] int converge_step(struct converge *c, const struct converge_input *in,
+                                struct progress *p, bool *converged, struct sw_err *err);
 void converge_fini(struct converge *c);
 bool converge_is_job(const json_t *service);
 /** converge_runs_once() - true for a replicated service that does not restart completed tasks. */

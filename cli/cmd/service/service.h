@@ -67,14 +67,15 @@
 /* clang-format on */
 
 /** service_flags() - put the options of SERVICE_OPTIONS that were given into @spec. */
-int service_flags(json_t *spec, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_flags(json_t *spec, const struct args *args, struct sw_err *err);
 /** service_networks() - replace names in the Networks array of the task template by ids. */
-int service_network_id(struct cli *cli, const char *name, char **id, struct sw_err *err);
+[[nodiscard]] int service_network_id(struct cli *cli, const char *name, char **id,
+                                     struct sw_err *err);
 /** service_network_url() - the path that inspects the cluster's network @name. Release with sw_free(). */
 char *service_network_url(const char *name);
 /** service_refs() - look the ids of Secrets or Configs up. @kind: "Secret" or "Config".
  * @refs: array of references, changed in place. Return: 0; SW_E_NOT_FOUND "secret not found: x". */
-int service_refs(struct cli *cli, const char *kind, json_t *refs, struct sw_err *err);
+[[nodiscard]] int service_refs(struct cli *cli, const char *kind, json_t *refs, struct sw_err *err);
 /** service_resolve_image() - give the image its tag and, when the registry answers, its digest and
  * platforms. Never fails: what could not be found out is said on standard error by the caller.
  * @auth: X-Registry-Auth or NULL. Return: true when the registry answered. */
@@ -88,19 +89,19 @@ void service_warn_unresolved(const char *image);
 char *service_auth(const json_t *spec);
 /** service_send() - POST a spec to @path, print warnings. @answer: must point to NULL; returned, possibly
  * also with an error. */
-int service_send(struct cli *cli, const char *path, const json_t *spec, const char *auth,
-                 json_t **answer, struct sw_err *err);
+[[nodiscard]] int service_send(struct cli *cli, const char *path, const json_t *spec,
+                               const char *auth, json_t **answer, struct sw_err *err);
 /** service_post() - like service_send(), but does not print the warnings. @answer: the response,
  * returned; it is also set if the service was stored without its host addresses, which is an error. */
-int service_post(struct cli *cli, const char *path, const json_t *spec, const char *auth,
-                 json_t **answer, struct sw_err *err);
+[[nodiscard]] int service_post(struct cli *cli, const char *path, const json_t *spec,
+                               const char *auth, json_t **answer, struct sw_err *err);
 
 /** service_check_deploy() - check that every node has this release, before a service is created or its
  * specification is changed. A leader of the previous release would accept the request and apply its own
  * defaults. @info: the borrowed answer to GET /info, or NULL if only one request follows, which a daemon of this
  * release refuses by itself.
  * Return: 0; SW_E_PRECONDITION, which names the nodes; an error of the client. */
-int service_check_deploy(struct cli *cli, const json_t *info, struct sw_err *err);
+[[nodiscard]] int service_check_deploy(struct cli *cli, const json_t *info, struct sw_err *err);
 
 /** task_has_ended() - true if the observed state of @task is final. */
 bool task_has_ended(const json_t *task);
@@ -109,39 +110,42 @@ char *task_slot_name(const char *service, const json_t *task);
 extern const struct table task_table;
 /** tasks_print() - a list of tasks, newest of each slot first, as "service ps" shows them.
  * @full: nothing is shortened. */
-int tasks_print(struct cli *cli, const json_t *tasks, const struct args *args, bool full,
-                struct sw_err *err);
+[[nodiscard]] int tasks_print(struct cli *cli, const json_t *tasks, const struct args *args,
+                              bool full, struct sw_err *err);
 extern const struct table service_table;
 /** services_rows() - rows of "service ls" out of the API's list. Returned. */
 json_t *services_rows(const json_t *services);
 /** services_print() - print those rows, and on stderr a warning for each service that has left data
  * behind. Return: as cmd_table_configured(). */
-int services_print(const json_t *services, const struct args *args, struct sw_err *err);
+[[nodiscard]] int services_print(const json_t *services, const struct args *args,
+                                 struct sw_err *err);
 
-int service_run_create(struct cli *cli, const struct args *args, struct sw_err *err);
-int service_run_update(struct cli *cli, const struct args *args, struct sw_err *err);
-int service_run_rollback(struct cli *cli, const struct args *args, struct sw_err *err);
-int service_run_history(struct cli *cli, const struct args *args, struct sw_err *err);
-int service_run_stop(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_create(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_update(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_rollback(struct cli *cli, const struct args *args,
+                                       struct sw_err *err);
+[[nodiscard]] int service_run_history(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_stop(struct cli *cli, const struct args *args, struct sw_err *err);
 /** service_wait_stopped() - wait until the tasks of the stopped service @name have ended, or those of the stopped
  * services of that stack. It warns of tasks on nodes that cannot be reached. */
-int service_wait_stopped(struct cli *cli, const char *name, bool is_stack, struct sw_err *err);
-int service_run_start(struct cli *cli, const struct args *args, struct sw_err *err);
-int service_run_restart(struct cli *cli, const struct args *args, struct sw_err *err);
-int service_run_promote(struct cli *cli, const struct args *args, struct sw_err *err);
-int service_run_scale(struct cli *cli, const struct args *args, struct sw_err *err);
-int service_run_ls(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_wait_stopped(struct cli *cli, const char *name, bool is_stack,
+                                       struct sw_err *err);
+[[nodiscard]] int service_run_start(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_restart(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_promote(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_scale(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_ls(struct cli *cli, const struct args *args, struct sw_err *err);
 extern const struct option service_run_options[];
-int service_run_job(struct cli *cli, const struct args *args, struct sw_err *err);
-int service_run_runs(struct cli *cli, const struct args *args, struct sw_err *err);
-int service_run_ps(struct cli *cli, const struct args *args, struct sw_err *err);
-int service_run_logs(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_job(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_runs(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_ps(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_logs(struct cli *cli, const struct args *args, struct sw_err *err);
 extern const struct option service_logs_options[];
 extern const struct option task_ps_options[]; /* of "service ps" and "node ps" */
 /** service_print_stack_logs() - the logs of the stack that @args names, with service_logs_options.
  * @services: those that it has now, which decide the width of the prefixes. */
-int service_print_stack_logs(struct cli *cli, const struct args *args, const json_t *services,
-                             struct sw_err *err);
+[[nodiscard]] int service_print_stack_logs(struct cli *cli, const struct args *args,
+                                           const json_t *services, struct sw_err *err);
 void service_pretty(struct cli *cli, struct sw_buf *out, const json_t *service);
 
 extern const struct option service_create_options[];
@@ -151,7 +155,8 @@ extern const struct option service_history_options[];
 /* service_edit.c - the -add and -rm options of "service update". */
 /** service_edit() - apply them to @spec. Lists keep their order where the engine sees it (env,
  * hosts), and are sorted where it does not, so that nothing looks changed that is not. */
-int service_edit(struct cli *cli, json_t *spec, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_edit(struct cli *cli, json_t *spec, const struct args *args,
+                               struct sw_err *err);
 
 /* service_exec.c - "service exec", "service cp" and "service stats". They find the containers of
  * tasks and then use the container endpoints, which a manager passes to the task's node. */
@@ -159,17 +164,17 @@ extern const struct option service_exec_options[];
 extern const struct option service_stats_options[];
 /** service_exec_target() - how @args, of "service exec" or "service run", connects the streams. It has no container. */
 struct exec_target service_exec_target(const struct args *args);
-int service_run_exec(struct cli *cli, const struct args *args, struct sw_err *err);
-int service_run_cp(struct cli *cli, const struct args *args, struct sw_err *err);
-int service_run_stats(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_exec(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_cp(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_stats(struct cli *cli, const struct args *args, struct sw_err *err);
 
 /* one_off.c - "service run SERVICE COMMAND". agent/api/container/one_off.c has the protocol. */
 /** one_off_run() - run the command of @args to its end. Return: its exit status; < 0. */
-int one_off_run(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int one_off_run(struct cli *cli, const struct args *args, struct sw_err *err);
 
 /* service_forward.c - "service forward" and "visualizer". */
 extern const struct option visualizer_options[];
-int service_run_forward(struct cli *cli, const struct args *args, struct sw_err *err);
-int visualizer_run(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_run_forward(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int visualizer_run(struct cli *cli, const struct args *args, struct sw_err *err);
 
 #endif

@@ -23,6 +23,7 @@ void service_label_flags(json_t *spec, const struct args *args);
 
 /** service_label_check() - validate the settings of the finished @spec that an option has changed.
  * The managers would only warn. Return: 0; SW_E_INVALID. */
-int service_label_check(const json_t *spec, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_label_check(const json_t *spec, const struct args *args,
+                                      struct sw_err *err);
 
 #endif

@@ -7,7 +7,7 @@
 
 /** service_why_run() - print the report on a service. Return: 0, whatever the report says; < 0 if
  * it cannot be fetched. */
-int service_why_run(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int service_why_run(struct cli *cli, const struct args *args, struct sw_err *err);
 /** service_why_text() - append @report, the answer of GET /services/{id}/why, as text for a
  * terminal. Its nodes are sorted in place. @now_ns: since 1970. */
 void service_why_text(struct sw_buf *out, json_t *report, int64_t now_ns);

@@ -17,12 +17,14 @@
  *
  * Return: 0, also if nothing is running; SW_E_NOT_FOUND if there is no such service, node or task.
  */
-int task_select(struct cli *cli, const char *operand, json_t *out, struct sw_err *err);
+[[nodiscard]] int task_select(struct cli *cli, const char *operand, json_t *out,
+                              struct sw_err *err);
 /** task_select_some() - like task_select() with an empty @out, but SW_E_NOT_FOUND if it stays
  * empty. */
-int task_select_some(struct cli *cli, const char *operand, json_t *out, struct sw_err *err);
+[[nodiscard]] int task_select_some(struct cli *cli, const char *operand, json_t *out,
+                                   struct sw_err *err);
 /** task_select_all() - append the tasks of all services, as task_select() does for one. */
-int task_select_all(struct cli *cli, json_t *out, struct sw_err *err);
+[[nodiscard]] int task_select_all(struct cli *cli, json_t *out, struct sw_err *err);
 
 /** task_container() - what to call the container of @task in requests. Release with sw_free(). */
 char *task_container(struct names *names, const json_t *task);

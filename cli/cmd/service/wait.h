@@ -16,8 +16,10 @@ struct wait_request {
  * An interrupt ends the waiting, not the service: a hint is printed and 0 returned.
  * Return: 0; SW_E_INTERNAL "service update paused: ...", "service rollback paused: ...", "the change was
  * undone: ..."; errors of the requests. */
-int wait_change(struct cli *cli, const struct wait_request *request, struct sw_err *err);
+[[nodiscard]] int wait_change(struct cli *cli, const struct wait_request *request,
+                              struct sw_err *err);
 /** wait_service() - wait_change() after a request that no rollback undoes, such as scaling. */
-int wait_service(struct cli *cli, const char *service, bool quiet, struct sw_err *err);
+[[nodiscard]] int wait_service(struct cli *cli, const char *service, bool quiet,
+                               struct sw_err *err);
 
 #endif

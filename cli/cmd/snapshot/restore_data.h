@@ -17,15 +17,18 @@ struct restore_source {
 void restore_say(FILE *to, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /** restore_read_manifest() - set s->manifest to that of the backup @id; "" for the newest.
  * Return: 0; SW_E_INVALID if a skipped name is not in it; the errors of snapshot_call(). */
-int restore_read_manifest(struct restore_source *s, const char *id, struct sw_err *err);
+[[nodiscard]] int restore_read_manifest(struct restore_source *s, const char *id,
+                                        struct sw_err *err);
 /** restore_send_item() - have the daemon post @item to @path of its own API. Return: as snapshot_call(). */
-int restore_send_item(const struct restore_source *s, const Swarm__V1__ManifestEntry *item,
-                      const char *path, struct sw_err *err);
+[[nodiscard]] int restore_send_item(const struct restore_source *s,
+                                    const Swarm__V1__ManifestEntry *item, const char *path,
+                                    struct sw_err *err);
 /** restore_list_volumes() - the member Volumes for POST /restore/plan. Release with json_decref(). */
 json_t *restore_list_volumes(const struct restore_source *s);
 /** restore_send_data() - restore the images, and the volumes of @plan (GET /restore) that are not there yet.
  * Return: 0; the first error, with the name of its item. */
-int restore_send_data(const struct restore_source *s, const json_t *plan, struct sw_err *err);
+[[nodiscard]] int restore_send_data(const struct restore_source *s, const json_t *plan,
+                                    struct sw_err *err);
 
 /* node_files.c - the hooks and the swarmd.conf in a backup: put the hooks back, compare the options, print a file. */
 /** restore_node_files() - for each former node of @plan (GET /restore), install its hooks on its replacement,
@@ -33,6 +36,7 @@ int restore_send_data(const struct restore_source *s, const json_t *plan, struct
 void restore_node_files(struct cli *cli, const Swarm__V1__Manifest *m, const json_t *plan);
 /** snapshot_print_node_file() - write the file @reference, a NODE/NAME, of @manifest to standard output.
  * Return: 0; SW_E_NOT_FOUND; SW_E_INVALID. */
-int snapshot_print_node_file(const json_t *manifest, const char *reference, struct sw_err *err);
+[[nodiscard]] int snapshot_print_node_file(const json_t *manifest, const char *reference,
+                                           struct sw_err *err);
 
 #endif

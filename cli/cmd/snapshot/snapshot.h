@@ -10,24 +10,26 @@
 /** snapshot_create_backup() - make a backup now, and show its progress on standard error.
  * @id: returned, also for a backup that is not complete; release with sw_free()
  * Return: 0; the API's error; SW_E_INTERNAL with what the backup lacks. */
-int snapshot_create_backup(struct cli *cli, const struct args *args, char **id, struct sw_err *err);
+[[nodiscard]] int snapshot_create_backup(struct cli *cli, const struct args *args, char **id,
+                                         struct sw_err *err);
 
 /* schedule.c - swarm snapshot schedule, status and key. */
 extern const struct option snapshot_schedule_options[];
 extern const struct option snapshot_key_options[];
 
 /** snapshot_run_schedule() - set up, change or turn off the schedule; without arguments, show it. */
-int snapshot_run_schedule(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int snapshot_run_schedule(struct cli *cli, const struct args *args,
+                                        struct sw_err *err);
 /** snapshot_run_status() - show the schedule and the outcome of the last run. */
-int snapshot_run_status(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int snapshot_run_status(struct cli *cli, const struct args *args, struct sw_err *err);
 /** snapshot_run_key() - print or save the recovery key. */
-int snapshot_run_key(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int snapshot_run_key(struct cli *cli, const struct args *args, struct sw_err *err);
 
 /* files.c - swarm snapshot files. */
 extern const struct option snapshot_files_options[];
 
 /** snapshot_run_files() - list a directory in the backup of a volume. */
-int snapshot_run_files(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int snapshot_run_files(struct cli *cli, const struct args *args, struct sw_err *err);
 
 /* restore.c - swarm snapshot restore and release.
  * The restore keeps no state of its own. Each step asks the new cluster what is done already, so the
@@ -37,9 +39,11 @@ extern const char snapshot_restore_more[];
 extern const char snapshot_release_more[];
 
 /** snapshot_run_restore() - create a cluster on empty machines from a backup. */
-int snapshot_run_restore(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int snapshot_run_restore(struct cli *cli, const struct args *args,
+                                       struct sw_err *err);
 /** snapshot_run_release() - release what a restored cluster holds. */
-int snapshot_run_release(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int snapshot_run_release(struct cli *cli, const struct args *args,
+                                       struct sw_err *err);
 
 /* ages.c - the column BACKUP of "volume ls --all-nodes". */
 /** snapshot_add_ages() - set Backup in each of @rows, which have NodeID and Name.

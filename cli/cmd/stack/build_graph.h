@@ -47,7 +47,7 @@ struct build_node *build_graph_find(const struct build_graph *g, const char *ref
 
 /** build_reuse() - give the nodes whose inputs have not changed their deployed image. Return: 0; an error of the
  * client. */
-int build_reuse(struct deploy *d, struct build_graph *g, struct sw_err *err);
+[[nodiscard]] int build_reuse(struct deploy *d, struct build_graph *g, struct sw_err *err);
 /** build_reuse_prefetch() - announce the first request of build_reuse(), and begin to read the files for it. */
 void build_reuse_prefetch(struct deploy *d);
 /** build_record() - set "Record" in the @report of swarmd, unless the build had inputs that the key of @n does
@@ -57,6 +57,6 @@ void build_record(const struct build_graph *g, const struct build_node *n, json_
 
 /** build_graph_run() - build the nodes that have no image. The first failure cancels the others.
  * Return: 0; as solver_wait(), with the position of the service. */
-int build_graph_run(struct deploy *d, struct build_graph *g, struct sw_err *err);
+[[nodiscard]] int build_graph_run(struct deploy *d, struct build_graph *g, struct sw_err *err);
 
 #endif

@@ -15,6 +15,6 @@ void deploy_import_relate(struct deploy *d, const struct project_plan *plan);
 void deploy_import_check(struct deploy *d);
 /** deploy_import_run() - after stack_build(), fill the volumes, and wait until the leader knows that. After a failure, it
  * removes those that it has filled. Return: 0; 1 if refusals have been printed; an error. */
-int deploy_import_run(struct deploy *d, struct sw_err *err);
+[[nodiscard]] int deploy_import_run(struct deploy *d, struct sw_err *err);
 
 #endif

@@ -8,8 +8,8 @@
 struct deploy;
 
 /** deploy_replicate_request() - add "Replicate" and "VolumeSizes" to the @body of a deploy, as the options need them. */
-int deploy_replicate_request(struct deploy *d, json_t *body, struct sw_err *err);
+[[nodiscard]] int deploy_replicate_request(struct deploy *d, json_t *body, struct sw_err *err);
 /** deploy_replicate_watch() - stack_watch(), and then wait for the conversions that follow the deploy. Return: as that. */
-int deploy_replicate_watch(struct deploy *d, const struct stack_watch *o);
+[[nodiscard]] int deploy_replicate_watch(struct deploy *d, const struct stack_watch *o);
 
 #endif

@@ -20,6 +20,6 @@ bool project_data_may_replace(struct deploy *d, const char *path);
 /** project_data_refuse() - refuse the deploy because of these absolute @paths. */
 void project_data_refuse(struct deploy *d, const struct strv *paths);
 /** project_data_permit() - let the nodes replace those files. Return: 0; an error of the client. */
-int project_data_permit(struct deploy *d, struct sw_err *err);
+[[nodiscard]] int project_data_permit(struct deploy *d, struct sw_err *err);
 
 #endif

@@ -10,7 +10,7 @@ void project_files_prefetch(struct deploy *d);
 /** project_files_prepare() - rewrite the relative mounts of d->wanted, fill d->parts, and print what is
  * sent and what is left out. It changes nothing in the cluster.
  * Return: 0; SW_E_UNSUPPORTED if the daemon is not swarmd; as project_archive_make(); the API's error. */
-int project_files_prepare(struct deploy *d, struct sw_err *err);
+[[nodiscard]] int project_files_prepare(struct deploy *d, struct sw_err *err);
 
 /** project_files_take_changes() - remove the references to parts from @changes, a result of spec_diff(),
  * and add the targets of their mounts to @targets. */

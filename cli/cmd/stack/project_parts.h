@@ -35,8 +35,8 @@ void parts_prefetch(struct deploy *d, const json_t *versions, const json_t *labe
                     const struct parts_content *c);
 /** parts_find() - the element of @versions that has @labels and the content @c.
  * @out: borrowed from @versions; NULL if there is none. */
-int parts_find(struct deploy *d, const json_t *versions, const json_t *labels,
-               const struct parts_content *c, json_t **out, struct sw_err *err);
+[[nodiscard]] int parts_find(struct deploy *d, const json_t *versions, const json_t *labels,
+                             const struct parts_content *c, json_t **out, struct sw_err *err);
 /** parts_add() - add the index of @c to d->parts, and its chunks to d->chunks. Return: the version, for json_decref(). */
 json_t *parts_add(struct deploy *d, json_t *labels, const struct parts_content *c);
 /** parts_refer() - give the mount of the service @spec at @target the files of @version, if any. */
@@ -44,6 +44,6 @@ void parts_refer(json_t *spec, const char *target, const json_t *version);
 
 /** parts_upload() - create the secrets of d->parts, send the chunks that the cluster lacks, and call
  * project_data_permit(). The leader removes what nothing needs. Return: also -EAGAIN if a file changes meanwhile. */
-int parts_upload(struct deploy *d, struct sw_err *err);
+[[nodiscard]] int parts_upload(struct deploy *d, struct sw_err *err);
 
 #endif

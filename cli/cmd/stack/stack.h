@@ -33,8 +33,8 @@ struct stack_files {
  * @files: zero, or with only "unset", which is then owned. It must live as long as @out; release both
  *         with stack_unload()
  */
-int stack_load(const struct cli *cli, const struct args *args, struct stack_files *files,
-               struct compose *out, struct sw_err *err);
+[[nodiscard]] int stack_load(const struct cli *cli, const struct args *args,
+                             struct stack_files *files, struct compose *out, struct sw_err *err);
 void stack_unload(struct stack_files *files, struct compose *c);
 extern const struct compose_world stack_world; /* this process: its environment and files */
 /** stack_shown_path() - the part of @path below the working directory, or all of it. Borrowed. */
@@ -43,25 +43,27 @@ const char *stack_shown_path(const char *path);
 struct compose_world stack_files_world(struct stack_files *files);
 
 /** stack_filter() - filters with the label of @stack; @args may add its --filter options. */
-int stack_filter(const struct args *args, const char *stack, json_t **out, struct sw_err *err);
+[[nodiscard]] int stack_filter(const struct args *args, const char *stack, json_t **out,
+                               struct sw_err *err);
 /** stack_list() - cmd_list() for the objects at @path that have the label of @stack. */
-int stack_list(struct cli *cli, const char *path, const char *stack, json_t **out,
-               struct sw_err *err);
+[[nodiscard]] int stack_list(struct cli *cli, const char *path, const char *stack, json_t **out,
+                             struct sw_err *err);
 
 /** stack_folder() - the digest by which the leader knows the stacks that were deployed from the project
  * directory @dir on this machine. Release with sw_free(). */
 char *stack_folder(const char *dir);
 
 extern const struct option deploy_project_options[];
-int deploy_run(struct cli *cli, const struct args *given, struct sw_err *err); /* "swarm deploy" */
-int stack_run_deploy(struct cli *cli, const struct args *args, struct sw_err *err);
-int stack_run_diff(struct cli *cli, const struct args *args, struct sw_err *err);
-int stack_run_history(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int deploy_run(struct cli *cli, const struct args *given,
+                             struct sw_err *err); /* "swarm deploy" */
+[[nodiscard]] int stack_run_deploy(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int stack_run_diff(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int stack_run_history(struct cli *cli, const struct args *args, struct sw_err *err);
 extern const struct option stack_start_options[], stack_stop_options[];
-int stack_run_start(struct cli *cli, const struct args *args, struct sw_err *err);
-int stack_run_stop(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int stack_run_start(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int stack_run_stop(struct cli *cli, const struct args *args, struct sw_err *err);
 extern const struct option stack_rollback_options[];
-int stack_run_rollback(struct cli *cli, const struct args *args, struct sw_err *err);
-int stack_run_rm(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int stack_run_rollback(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int stack_run_rm(struct cli *cli, const struct args *args, struct sw_err *err);
 
 #endif

@@ -65,8 +65,10 @@ struct deploy {
 
 /** stack_with_deploy() - load the files, check them against the cluster without changing it, and call
  * @run. Return: the first error; 1 if refusals have been printed; or the result of @run. */
-int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format format,
-                      int (*run)(struct deploy *d, struct sw_err *err), struct sw_err *err);
+[[nodiscard]] int stack_with_deploy(struct cli *cli, const struct args *args,
+                                    enum file_format format,
+                                    int (*run)(struct deploy *d, struct sw_err *err),
+                                    struct sw_err *err);
 /** stack_refuse() - record why the deploy must not run, and go on checking. stack_with_deploy() prints all
  * reasons together, before anything is changed. The text has the cause, and then an indented line for each remedy. */
 void stack_refuse(struct deploy *d, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
@@ -89,9 +91,9 @@ char *stack_command(const struct deploy *d, const char *options);
  * @loaded: as for unset_found(). */
 void stack_refuse_variables(struct deploy *d, const struct stack_files *files, bool loaded);
 /** stack_diff() - print what stack_apply() would do. Return: also the status for --exit-code. */
-int stack_diff(struct deploy *d, struct sw_err *err);
+[[nodiscard]] int stack_diff(struct deploy *d, struct sw_err *err);
 /** stack_open() - connect, and fill d->record. It must be read before anything else of the stack. */
-int stack_open(struct deploy *d, struct sw_err *err);
+[[nodiscard]] int stack_open(struct deploy *d, struct sw_err *err);
 /** stack_existing() - the object @name of a @section of d->all. Borrowed; NULL if there is none. */
 const json_t *stack_existing(const struct deploy *d, const char *section, const char *name);
 /** stack_stored_spec() - the deployed specification of the service @spec, or NULL. Borrowed. */
@@ -105,36 +107,38 @@ bool stack_is_pruned(const struct deploy *d, const char *service);
 /** stack_fail() - wrap @err as "<file position>: failed to <verb> <kind> <name>: <daemon's
  * message>". When called as "docker" the position is omitted, as in Docker's client.
  * Return: err->code. */
-int stack_fail(const struct deploy *d, const char *kind, const char *name, const char *verb,
-               struct sw_err *err);
+[[nodiscard]] int stack_fail(const struct deploy *d, const char *kind, const char *name,
+                             const char *verb, struct sw_err *err);
 /** stack_place() - prefix @err with the position of the object in the compose file, if known.
  * Return: err->code. */
-int stack_place(const struct deploy *d, const char *kind, const char *name, struct sw_err *err);
+[[nodiscard]] int stack_place(const struct deploy *d, const char *kind, const char *name,
+                              struct sw_err *err);
 /** stack_print_refusals() - Return: the exit status, which is 1 if there are any. */
-int stack_print_refusals(const struct deploy *d);
+[[nodiscard]] int stack_print_refusals(const struct deploy *d);
 
 /* ---- stack_request.c, and stack_plain.c without d->uses_leader ------------------------------- */
 
 /** stack_dry_request() - @out: returned; the body of a dry run. */
-int stack_dry_request(struct deploy *d, json_t **out, struct sw_err *err);
+[[nodiscard]] int stack_dry_request(struct deploy *d, json_t **out, struct sw_err *err);
 /** stack_dry_run() - have the leader check the stack. It fills d->plan, and adds to the refusals. */
-int stack_dry_run(struct deploy *d, struct sw_err *err);
+[[nodiscard]] int stack_dry_run(struct deploy *d, struct sw_err *err);
 /** stack_apply() - after stack_build(), change the cluster and wait. Return: also an exit status. */
-int stack_apply(struct deploy *d, struct sw_err *err);
+[[nodiscard]] int stack_apply(struct deploy *d, struct sw_err *err);
 /** stack_plain_check() - refuse the external networks that services cannot use. */
-int stack_plain_check(struct deploy *d, struct sw_err *err);
+[[nodiscard]] int stack_plain_check(struct deploy *d, struct sw_err *err);
 /** stack_plain_apply() - stack_apply() with one request for each object. */
-int stack_plain_apply(struct deploy *d, struct sw_err *err);
+[[nodiscard]] int stack_plain_apply(struct deploy *d, struct sw_err *err);
 
 /* ---- only for "swarm deploy" ----------------------------------------------------------------- */
 
 /** deploy_arguments() - set d->args to d->typed with the defaults of the command, and the options
  * @remembered, which may be NULL. */
-int deploy_arguments(struct deploy *d, const struct strv *remembered, struct sw_err *err);
+[[nodiscard]] int deploy_arguments(struct deploy *d, const struct strv *remembered,
+                                   struct sw_err *err);
 /** deploy_load() - like stack_load(), for a project. It calls stack_open() once it knows the name.
  * Return: also 1 if a refusal prevents the loading. */
-int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out,
-                struct sw_err *err);
+[[nodiscard]] int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out,
+                              struct sw_err *err);
 /** deploy_recall_inputs() - append the options that the stack remembers and that are not replaced to
  * @options, and set d->inputs and d->project_dir. @dir: the project directory without them.
  * Return: false after a refusal, because a remembered file is missing. */
@@ -144,7 +148,7 @@ void deploy_relate_inputs(struct deploy *d);
 /** deploy_forget_upload() - do not remember the choice for the absolute @path. */
 void deploy_forget_upload(struct deploy *d, const char *path);
 /** deploy_check_forget() - an option.check for --forget. */
-int deploy_check_forget(const char *value, struct sw_err *err);
+[[nodiscard]] int deploy_check_forget(const char *value, struct sw_err *err);
 /** deploy_set_defaults() - set the replicas, the order of updates and the wait for ports unless the files do, and
  * adapt the mounts and host names. Call it after project_files_prepare(). */
 void deploy_set_defaults(struct deploy *d);
@@ -177,7 +181,7 @@ void stack_prefetch_networks(struct deploy *d);
 
 /** stack_check_conflicts() - refuse the changes of networks, volumes and service modes that cannot be
  * applied, and warn of the keys that take effect in an existing service for the first time. */
-int stack_check_conflicts(struct deploy *d, struct sw_err *err);
+[[nodiscard]] int stack_check_conflicts(struct deploy *d, struct sw_err *err);
 
 /* ---- stack_diff.c ---------------------------------------------------------------------------- */
 
@@ -189,8 +193,8 @@ enum stack_content {
 
 /** stack_compare_content() - have the manager compare @spec with the object of its name in @section
  * ("secrets" or "configs"). */
-int stack_compare_content(struct deploy *d, const char *section, const json_t *spec,
-                          enum stack_content *out, struct sw_err *err);
+[[nodiscard]] int stack_compare_content(struct deploy *d, const char *section, const json_t *spec,
+                                        enum stack_content *out, struct sw_err *err);
 
 /* ---- stack_generated.c ----------------------------------------------------------------------- */
 
@@ -203,7 +207,7 @@ char *stack_describe_generated(const json_t *spec);
 char *stack_generated_difference(const json_t *spec, const json_t *stored);
 /** stack_explain_generated() - for "stack config": say on standard error what a deploy does with the
  * generated secrets. Return: 0; SW_E_INVALID for their options. */
-int stack_explain_generated(const struct compose *c, struct sw_err *err);
+[[nodiscard]] int stack_explain_generated(const struct compose *c, struct sw_err *err);
 
 /* ---- stack_build.c --------------------------------------------------------------------------- */
 
@@ -211,14 +215,14 @@ int stack_explain_generated(const struct compose *c, struct sw_err *err);
  * "<stack>-<service>". As "docker", it does so only with --build. */
 void stack_name_built_images(const struct deploy *d, struct compose *c);
 /** stack_read_builds() - fill d->builds and d->graph. Return: 0; SW_E_INVALID. */
-int stack_read_builds(struct deploy *d, const struct compose *c, struct stack_files *files,
-                      struct sw_err *err);
+[[nodiscard]] int stack_read_builds(struct deploy *d, const struct compose *c,
+                                    struct stack_files *files, struct sw_err *err);
 /** stack_keep_images() - for a diff: fill d->built with the images that stack_build() would keep. */
-int stack_keep_images(struct deploy *d, struct sw_err *err);
+[[nodiscard]] int stack_keep_images(struct deploy *d, struct sw_err *err);
 /** stack_must_build() - whether the element @build of d->builds has no image yet. */
 bool stack_must_build(const struct deploy *d, const json_t *build);
 /** stack_build() - build the images of d->builds on the manager, or keep the deployed ones, and fill d->built. */
-int stack_build(struct deploy *d, struct sw_err *err);
+[[nodiscard]] int stack_build(struct deploy *d, struct sw_err *err);
 /** stack_pin_image() - set the image of @spec as --build and --resolve-image say. Before stack_build(), a
  * built image is taken to be the deployed one. It may be called again. */
 void stack_pin_image(struct deploy *d, json_t *spec);

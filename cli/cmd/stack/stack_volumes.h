@@ -14,9 +14,9 @@ struct stack_volumes { /* initialize with zeros */
 /** stack_volumes_find() - list the volumes of @stack on all nodes. It works after the removal of its services too.
  * @own: those services, as they were before. @before: NULL, or the result from before their removal.
  * Release @out with stack_volumes_fini(). */
-int stack_volumes_find(struct cli *cli, const char *stack, const json_t *own,
-                       const struct stack_volumes *before, struct stack_volumes *out,
-                       struct sw_err *err);
+[[nodiscard]] int stack_volumes_find(struct cli *cli, const char *stack, const json_t *own,
+                                     const struct stack_volumes *before, struct stack_volumes *out,
+                                     struct sw_err *err);
 void stack_volumes_fini(struct stack_volumes *v);
 
 /** stack_volumes_confirm() - print @v, and ask unless @force. Only a mount shows whether a volume is external,

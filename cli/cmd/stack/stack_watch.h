@@ -22,15 +22,15 @@ struct stack_watch { /* all borrowed */
 
 /** stack_send() - client_call() for a request that is safe to repeat, which it does while there is no answer.
  * Return: as client_call() and poll_until(). */
-int stack_send(struct cli *cli, const char *method, const char *path, const json_t *body,
-               json_t **plan, struct sw_err *err);
+[[nodiscard]] int stack_send(struct cli *cli, const char *method, const char *path,
+                             const json_t *body, json_t **plan, struct sw_err *err);
 /** stack_send_ms() - how long a request with a body of @len_bytes may take. */
 unsigned stack_send_ms(size_t len_bytes);
 /** stack_patience_ns() - the member "Patience" of a request with these options. */
 int64_t stack_patience_ns(const struct args *args);
 /** stack_watch() - show the progress, and explain any result but success. Return: the exit status, 0 or 1;
  * -1 if the daemon refuses to watch @o->services, as dockerd does, and nothing was explained. */
-int stack_watch(struct cli *cli, const struct stack_watch *o);
+[[nodiscard]] int stack_watch(struct cli *cli, const struct stack_watch *o);
 /** stack_print_survival() - print the last line of a deploy, for the "Survival" and "Time" of @result. */
 void stack_print_survival(const json_t *result);
 

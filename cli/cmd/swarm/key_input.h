@@ -15,7 +15,7 @@
  * Return: 0; SW_E_INVALID, with file and line, if there is no key, a malformed key or two different
  * keys; -errno.
  */
-int key_input(const char *file, const char *what, char out[SW_UNLOCK_KEY_CHARS + 1],
-              struct sw_err *err);
+[[nodiscard]] int key_input(const char *file, const char *what, char out[SW_UNLOCK_KEY_CHARS + 1],
+                            struct sw_err *err);
 
 #endif

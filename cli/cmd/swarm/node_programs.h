@@ -15,13 +15,13 @@
 
 /** node_programs_check_option() - validate a value of --without.
  * Return: 0, or the error of software_parse(). */
-int node_programs_check_option(const char *value, struct sw_err *err);
+[[nodiscard]] int node_programs_check_option(const char *value, struct sw_err *err);
 /** node_programs_wanted() - Return: the set of all programs except those of NODE_PROGRAMS_OPTION. */
 unsigned node_programs_wanted(const struct args *args);
 
 /** node_programs_install_set() - install each program of @set that @m lacks. A failure is printed as a warning.
  * Return: 0; SW_E_PRECONDITION, which names those that failed; as machine_step() if the connection fails. */
-int node_programs_install_set(struct machine *m, unsigned set, struct sw_err *err);
+[[nodiscard]] int node_programs_install_set(struct machine *m, unsigned set, struct sw_err *err);
 /** node_programs_needed() - the set for the features that the cluster uses. A worker gets only
  * HAProxy, and only if @labels (KEY=VALUE) let it run the proxy. */
 unsigned node_programs_needed(struct cli *cli, bool manager, const struct strv *labels);
@@ -36,8 +36,8 @@ void node_programs_install(struct machine *m, unsigned set);
  *
  * Return: 0; the API's error.
  */
-int node_programs_list(struct cli *cli, const struct strv *ids, unsigned set, int64_t installed_ns,
-                       json_t **out, struct sw_err *err);
+[[nodiscard]] int node_programs_list(struct cli *cli, const struct strv *ids, unsigned set,
+                                     int64_t installed_ns, json_t **out, struct sw_err *err);
 /** node_programs_describe() - append a line "HOSTNAME: REASON" to @lines if @program is not usable on @node.
  * Return: its state. */
 enum software_state node_programs_describe(const json_t *node, enum software program,
@@ -50,7 +50,7 @@ void node_programs_warn(struct cli *cli, enum software program);
 void node_programs_remind(struct cli *cli);
 
 /* node_install.c; see struct command. */
-int node_install_run(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int node_install_run(struct cli *cli, const struct args *args, struct sw_err *err);
 extern const struct option node_install_options[];
 extern const char node_install_more[];
 

@@ -29,6 +29,6 @@ struct precheck { /* all borrowed */
 
 /** precheck_run() - print all findings together, on standard error. It changes only the machines' package lists.
  * Return: 0, also after warnings; SW_E_PRECONDITION. */
-int precheck_run(const struct precheck *p, struct sw_err *err);
+[[nodiscard]] int precheck_run(const struct precheck *p, struct sw_err *err);
 
 #endif

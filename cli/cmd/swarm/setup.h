@@ -32,28 +32,30 @@ struct setup { /* initialize with {0} */
 };
 
 /** setup_init() - read the options above. Return: 0; SW_E_INVALID; -errno. */
-int setup_init(struct setup *s, const struct args *args, struct sw_err *err);
+[[nodiscard]] int setup_init(struct setup *s, const struct args *args, struct sw_err *err);
 void setup_fini(struct setup *s); /* usable with SW_CLEANUP() */
 
 /** setup_read_destinations() - append the operands to @destinations, and allow enough file descriptors for a login
  * to each. Return: 0; SW_E_INVALID if one is malformed or repeated. */
-int setup_read_destinations(const struct args *args, struct strv *destinations, struct sw_err *err);
+[[nodiscard]] int setup_read_destinations(const struct args *args, struct strv *destinations,
+                                          struct sw_err *err);
 
 /** setup_connect() - log in to @destination as root, and show what kind of machine it is.
  * @out: returned; release with machine_free()
  * Return: as machine_open(), machine_become_root() and machine_facts(). */
-int setup_connect(struct setup *s, const char *destination, struct machine **out,
-                  struct facts *facts, struct sw_err *err);
+[[nodiscard]] int setup_connect(struct setup *s, const char *destination, struct machine **out,
+                                struct facts *facts, struct sw_err *err);
 
 /** setup_check() - check the system of a machine that is in no swarm.
  * @ports: borrowed; those that must be free, such as "7946/tcp"
  * Return: as machine_step(). */
-int setup_check(struct machine *m, const struct facts *facts, const struct strv *ports,
-                struct sw_err *err);
+[[nodiscard]] int setup_check(struct machine *m, const struct facts *facts,
+                              const struct strv *ports, struct sw_err *err);
 
 /** setup_check_package() - check that what --package or --release names can be used on the machine.
  * Return: 0; SW_E_PRECONDITION; SW_E_NOT_FOUND. */
-int setup_check_package(const struct setup *s, const struct facts *facts, struct sw_err *err);
+[[nodiscard]] int setup_check_package(const struct setup *s, const struct facts *facts,
+                                      struct sw_err *err);
 
 /** setup_print_failures() - print the errors among @results, which has an element for each of @names.
  * Return: their number. */
@@ -68,16 +70,17 @@ struct setup_plan {
 
 /** setup_install() - install swarmd, unless it is there and no package or release was named, and
  * start it. Return: as skew_check_package(), release_check(), source_find() and machine_step(). */
-int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
-                  const struct setup_plan *plan, struct sw_err *err);
+[[nodiscard]] int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
+                                const struct setup_plan *plan, struct sw_err *err);
 
 /** setup_install_replication() - with --replication, install DRBD's tools and kernel module.
  * Return: as machine_step(). */
-int setup_install_replication(struct machine *m, const struct args *args, struct sw_err *err);
+[[nodiscard]] int setup_install_replication(struct machine *m, const struct args *args,
+                                            struct sw_err *err);
 
 /** setup_allow_user() - let the user who is logged in to @m use its API socket.
  * Return: as machine_step(). */
-int setup_allow_user(struct machine *m, struct sw_err *err);
+[[nodiscard]] int setup_allow_user(struct machine *m, struct sw_err *err);
 
 /** setup_allow_user_or_warn() - the same for a further manager, whose API the command itself does not
  * need. */
@@ -85,18 +88,18 @@ void setup_allow_user_or_warn(struct machine *m);
 
 /** setup_node_in_use() - the node of the daemon that the client uses now. @out: returned, release with json_decref().
  * Return: 0; the API's error. */
-int setup_node_in_use(struct cli *cli, json_t **out, struct sw_err *err);
+[[nodiscard]] int setup_node_in_use(struct cli *cli, json_t **out, struct sw_err *err);
 
 /** setup_label_node() - record @destination (may be NULL) on the node @id as destination_to_record() decides, and
  * set @labels ("key=value").
  * @promote: also make it a manager
  * Return: 0; the API's error. */
-int setup_label_node(struct cli *cli, const char *id, const char *destination,
-                     const struct strv *labels, bool promote, struct sw_err *err);
+[[nodiscard]] int setup_label_node(struct cli *cli, const char *id, const char *destination,
+                                   const struct strv *labels, bool promote, struct sw_err *err);
 
 /** setup_limit_requests() - connect to the daemon, and give every later request a timeout.
  * Return: as client_negotiate(). */
-int setup_limit_requests(struct cli *cli, struct sw_err *err);
+[[nodiscard]] int setup_limit_requests(struct cli *cli, struct sw_err *err);
 
 /* setup_firewall.c. Both only print advice, on standard error, and ignore errors. */
 
@@ -120,44 +123,49 @@ struct node_wait {
 
 /** node_wait() - wait until the node is Ready, its manager answers if it has one, and its data path
  * works. Return: 0; SW_E_DEADLINE with the last reason why not. */
-int node_wait(struct cli *cli, const struct node_wait *node, struct sw_err *err);
+[[nodiscard]] int node_wait(struct cli *cli, const struct node_wait *node, struct sw_err *err);
 
 /** node_wait_paths() - wait until the data path of the node @id reaches another node, if it has one
  * to probe. Prints nothing. Return: as node_wait(). */
-int node_wait_paths(struct cli *cli, const char *id, int64_t timeout_ns, struct sw_err *err);
+[[nodiscard]] int node_wait_paths(struct cli *cli, const char *id, int64_t timeout_ns,
+                                  struct sw_err *err);
 
 /** node_wait_list() - GET /nodes. @out: returned, release with json_decref().
  * Return: 0; the API's last error. */
-int node_wait_list(struct cli *cli, int64_t timeout_ns, json_t **out, struct sw_err *err);
+[[nodiscard]] int node_wait_list(struct cli *cli, int64_t timeout_ns, json_t **out,
+                                 struct sw_err *err);
 
 /* Parts of the commands, for "snapshot restore". Return: 0; the error of the step that failed. */
 
 /** init_remote_prepare() - install swarmd unless the machine is a manager, and point @cli at it.
  * Nothing is installed if the machine's restic is too old.
  * @out: returned, also after an error; release with machine_free() after the last request */
-int init_remote_prepare(struct cli *cli, const struct args *args, struct setup *s,
-                        const char *destination, struct machine **out, struct sw_err *err);
+[[nodiscard]] int init_remote_prepare(struct cli *cli, const struct args *args, struct setup *s,
+                                      const char *destination, struct machine **out,
+                                      struct sw_err *err);
 /** init_remote_finish() - the machine has become a manager: wait for it, and select a context for it. */
-int init_remote_finish(struct cli *cli, const struct setup *s, const char *destination,
-                       struct machine *m, struct sw_err *err);
+[[nodiscard]] int init_remote_finish(struct cli *cli, const struct setup *s,
+                                     const char *destination, struct machine *m,
+                                     struct sw_err *err);
 /** init_remote_select() - select the context for the manager @destination, at which @cli points,
  * and record all present managers in it. The context is created if there is none.
  * @context: may be NULL; its name, returned on success only, release with sw_free() */
-int init_remote_select(struct cli *cli, const char *destination, char **context,
-                       struct sw_err *err);
+[[nodiscard]] int init_remote_select(struct cli *cli, const char *destination, char **context,
+                                     struct sw_err *err);
 /** node_add_machines() - "node add" for the parsed @destinations.
  * @logins: NULL to log out of each machine when it is added. Otherwise it has an element for each
  *          destination: returned, also after an error; release each with machine_free() */
-int node_add_machines(struct cli *cli, const struct args *args, struct setup *s,
-                      const struct strv *destinations, struct machine **logins, struct sw_err *err);
+[[nodiscard]] int node_add_machines(struct cli *cli, const struct args *args, struct setup *s,
+                                    const struct strv *destinations, struct machine **logins,
+                                    struct sw_err *err);
 
 /* Parts of the commands, for "init HOST...". Return: as above. */
 
 /** init_remote_ports() - append the ports that must be free, for setup_check(). */
 void init_remote_ports(const struct args *args, bool manager, struct strv *ports);
 /** init_remote_adopt() - point @cli at the manager @m, wait for it, and select a context for it. */
-int init_remote_adopt(struct cli *cli, const struct setup *s, const char *destination,
-                      struct machine *m, struct sw_err *err);
+[[nodiscard]] int init_remote_adopt(struct cli *cli, const struct setup *s, const char *destination,
+                                    struct machine *m, struct sw_err *err);
 /** init_remote_print_manager() - print the result for the manager @destination, whose ID is @node. */
 void init_remote_print_manager(const struct cli *cli, const char *destination, const char *node,
                                const char *context, bool created);
@@ -173,8 +181,8 @@ struct node_join { /* all borrowed */
     const struct strv *options; /* for "swarm join" on the machine */
 };
 /** node_add_installed() - join the machine unless it is a member, and wait until the node works. */
-int node_add_installed(struct cli *cli, struct setup *s, const struct node_join *how,
-                       struct sw_err *err);
+[[nodiscard]] int node_add_installed(struct cli *cli, struct setup *s, const struct node_join *how,
+                                     struct sw_err *err);
 
 /** init_summary_print() - say what the cluster is not protected against yet, the commands for that, and
  * the DNS records to create.
@@ -184,10 +192,10 @@ void init_summary_print(struct cli *cli, const json_t *nodes);
 /* The commands; see struct command. */
 
 /** init_hosts_run() - "init HOST...". @forwarded: the options for "swarm init" on the first machine. */
-int init_hosts_run(struct cli *cli, const struct args *args, const struct strv *forwarded,
-                   struct sw_err *err);
-int node_add_run(struct cli *cli, const struct args *args, struct sw_err *err);
-int node_upgrade_run(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int init_hosts_run(struct cli *cli, const struct args *args,
+                                 const struct strv *forwarded, struct sw_err *err);
+[[nodiscard]] int node_add_run(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int node_upgrade_run(struct cli *cli, const struct args *args, struct sw_err *err);
 extern const struct option node_add_options[];
 extern const struct option node_upgrade_options[];
 extern const char init_hosts_more[];

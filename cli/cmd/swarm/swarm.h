@@ -21,25 +21,27 @@
 /** swarm_settings() - put the SWARM_OPTIONS that were given into a cluster spec. */
 void swarm_settings(json_t *spec, const struct args *args);
 /** swarm_refuse_external_ca() - the option.check of --external-ca; always fails. */
-int swarm_refuse_external_ca(const char *value, struct sw_err *err);
+[[nodiscard]] int swarm_refuse_external_ca(const char *value, struct sw_err *err);
 /** swarm_check_availability() - validate --availability. Return: 0; SW_E_INVALID. */
-int swarm_check_availability(const struct args *args, struct sw_err *err);
+[[nodiscard]] int swarm_check_availability(const struct args *args, struct sw_err *err);
 /** swarm_update() - POST the spec of @cluster back. @rotate: "", "Worker", "Manager" (tokens),
  * "Key" (unlock key) or "DataKeys" (of the overlay). */
-int swarm_update(struct cli *cli, const json_t *cluster, const char *rotate, struct sw_err *err);
+[[nodiscard]] int swarm_update(struct cli *cli, const json_t *cluster, const char *rotate,
+                               struct sw_err *err);
 /** swarm_say_join() - the command that joins as @role ("worker", "manager") via manager @node. */
-int swarm_say_join(struct cli *cli, const char *node, bool worker, bool manager,
-                   struct sw_err *err);
+[[nodiscard]] int swarm_say_join(struct cli *cli, const char *node, bool worker, bool manager,
+                                 struct sw_err *err);
 /** swarm_say_unlock_key() - the key and what to do with it. */
-int swarm_say_unlock_key(struct cli *cli, struct sw_err *err);
+[[nodiscard]] int swarm_say_unlock_key(struct cli *cli, struct sw_err *err);
 /** swarm_hint_address() - if @err says that no address could be chosen, add a hint about
  * --advertise-addr. Return: err->code. */
-int swarm_hint_address(struct sw_err *err);
+[[nodiscard]] int swarm_hint_address(struct sw_err *err);
 
-int swarm_run_backup(struct cli *cli, const struct args *args, struct sw_err *err);
-int swarm_run_restore(struct cli *cli, const struct args *args, struct sw_err *err);
-int swarm_run_unlock(struct cli *cli, const struct args *args, struct sw_err *err);
-int swarm_run_unlock_key(struct cli *cli, const struct args *args, struct sw_err *err);
-int swarm_run_ca(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int swarm_run_backup(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int swarm_run_restore(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int swarm_run_unlock(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int swarm_run_unlock_key(struct cli *cli, const struct args *args,
+                                       struct sw_err *err);
+[[nodiscard]] int swarm_run_ca(struct cli *cli, const struct args *args, struct sw_err *err);
 
 #endif

@@ -20,22 +20,24 @@ struct bundle { /* initialize with {0} */
 /** bundle_add() - add a TLS file. Takes ownership of the data in @content and leaves it empty. */
 void bundle_add(struct bundle *b, const char *endpoint, const char *name, struct sw_buf *content);
 /** bundle_load() - read the context @name. "default" is built from options and the environment. */
-int bundle_load(const struct cli *cli, const char *name, struct bundle *out, struct sw_err *err);
+[[nodiscard]] int bundle_load(const struct cli *cli, const char *name, struct bundle *out,
+                              struct sw_err *err);
 /** bundle_save() - store @b as the context @name, whatever name it had before. */
-int bundle_save(const struct bundle *b, const char *name, struct sw_err *err);
+[[nodiscard]] int bundle_save(const struct bundle *b, const char *name, struct sw_err *err);
 void bundle_fini(struct bundle *b); /* usable with SW_CLEANUP */
 
 /** context_meta() - the context's meta.json, synthesized for "default". @out: returned, release
  * with json_decref(). */
-int context_meta(const struct cli *cli, const char *name, json_t **out, struct sw_err *err);
+[[nodiscard]] int context_meta(const struct cli *cli, const char *name, json_t **out,
+                               struct sw_err *err);
 
 /* context_make.c */
-int context_run_create(struct cli *cli, const struct args *args, struct sw_err *err);
-int context_run_update(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int context_run_create(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int context_run_update(struct cli *cli, const struct args *args, struct sw_err *err);
 extern const struct option context_create_options[];
 extern const struct option context_update_options[];
 /* context_archive.c */
-int context_run_export(struct cli *cli, const struct args *args, struct sw_err *err);
-int context_run_import(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int context_run_export(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int context_run_import(struct cli *cli, const struct args *args, struct sw_err *err);
 
 #endif

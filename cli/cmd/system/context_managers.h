@@ -8,18 +8,20 @@
 /** context_managers_record() - give the stored context @name a new list. @cli must be connected to the
  * host of that context. Return: 0; the API's error; SW_E_UNAVAILABLE if that is no manager with a leader;
  * -errno. */
-int context_managers_record(struct cli *cli, const char *name, struct sw_err *err);
+[[nodiscard]] int context_managers_record(struct cli *cli, const char *name, struct sw_err *err);
 
 /** context_managers_enable() - connect with the stored context @name, update or create its list, and
  * warn of each manager that a failover could not use.
  * Return: as context_managers_record(); SW_E_INVALID if its host cannot have a list. */
-int context_managers_enable(const struct cli *cli, const char *name, struct sw_err *err);
+[[nodiscard]] int context_managers_enable(const struct cli *cli, const char *name,
+                                          struct sw_err *err);
 /** context_managers_disable() - remove the list. Return: as context_load() and context_save(). */
-int context_managers_disable(const char *name, struct sw_err *err);
+[[nodiscard]] int context_managers_disable(const char *name, struct sw_err *err);
 
 /** context_managers_connect() - create cli->client, with failover. @cli must have a list.
  * Return: as client_new(). */
-int context_managers_connect(struct cli *cli, const struct client_options *opt, struct sw_err *err);
+[[nodiscard]] int context_managers_connect(struct cli *cli, const struct client_options *opt,
+                                           struct sw_err *err);
 
 /** context_managers_passed_over() - the entry of the context's own host, borrowed, if another manager has
  * answered the last request; otherwise NULL. */

@@ -13,7 +13,7 @@
  *
  * Return: 0, also if requests have failed; -errno.
  */
-int doctor_report_write(struct client *c, bool is_local, json_t *facts, struct output_file *file,
-                        struct sw_err *err);
+[[nodiscard]] int doctor_report_write(struct client *c, bool is_local, json_t *facts,
+                                      struct output_file *file, struct sw_err *err);
 
 #endif

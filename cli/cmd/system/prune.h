@@ -8,14 +8,15 @@
 extern const struct option prune_options[]; /* for containers and networks */
 extern const struct option prune_images_options[];
 extern const struct option prune_volumes_options[];
-int prune_run_containers(struct cli *cli, const struct args *args, struct sw_err *err);
-int prune_run_networks(struct cli *cli, const struct args *args, struct sw_err *err);
-int prune_run_volumes(struct cli *cli, const struct args *args, struct sw_err *err);
-int prune_run_images(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int prune_run_containers(struct cli *cli, const struct args *args,
+                                       struct sw_err *err);
+[[nodiscard]] int prune_run_networks(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int prune_run_volumes(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int prune_run_images(struct cli *cli, const struct args *args, struct sw_err *err);
 extern const struct option prune_builds_options[];
-int prune_run_builds(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int prune_run_builds(struct cli *cli, const struct args *args, struct sw_err *err);
 
 extern const struct option system_prune_options[];
-int system_run_prune(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int system_run_prune(struct cli *cli, const struct args *args, struct sw_err *err);
 
 #endif

@@ -7,10 +7,11 @@
 
 /** drain_record() - call it before the node @name is drained, because the tasks that then stop may be
  * deleted at once. @out: returned, for drain_wait() and json_decref(). */
-int drain_record(struct cli *cli, const char *name, json_t **out, struct sw_err *err);
+[[nodiscard]] int drain_record(struct cli *cli, const char *name, json_t **out, struct sw_err *err);
 
 /** drain_wait() - wait until the node @id has no task and no volume to move, and the replacements of
  * the tasks in @recorded (borrowed) run, and print the result. Return: the exit status, 0 or 1. */
-int drain_wait(struct cli *cli, const struct args *args, const char *id, json_t *recorded);
+[[nodiscard]] int drain_wait(struct cli *cli, const struct args *args, const char *id,
+                             json_t *recorded);
 
 #endif

@@ -35,7 +35,7 @@ struct verdict_request { /* all copied */
 /** verdict_is_requested() - true if @args has --wait, or --wait-timeout without --wait=false. */
 bool verdict_is_requested(const struct args *args);
 /** verdict_check_options() - Return: 0; SW_E_INVALID if that is combined with --detach. */
-int verdict_check_options(const struct args *args, struct sw_err *err);
+[[nodiscard]] int verdict_check_options(const struct args *args, struct sw_err *err);
 /** verdict_timeout_ns() - the value of --wait-timeout or its default; 0: none. */
 int64_t verdict_timeout_ns(const struct args *args);
 
@@ -45,7 +45,7 @@ void verdict_expect(struct verdict *v, struct cli *cli, const struct args *args,
                     const struct verdict_request *request);
 /** verdict_wait() - wait until all services are ready at the same time, or one has failed, and print
  * the result. Return: the exit status, 0 or 1. */
-int verdict_wait(struct verdict *v, struct cli *cli, const struct args *args);
+[[nodiscard]] int verdict_wait(struct verdict *v, struct cli *cli, const struct args *args);
 void verdict_fini(struct verdict *v);
 
 struct verdict_line { /* the state of verdict_show(); initially zero */

@@ -26,7 +26,7 @@ struct sw_schedule {
  *
  * Return: 0; SW_E_INVALID, also for a schedule that never fires, such as February 30.
  */
-int sw_schedule_parse(const char *text, struct sw_schedule *out, struct sw_err *err);
+[[nodiscard]] int sw_schedule_parse(const char *text, struct sw_schedule *out, struct sw_err *err);
 
 /** sw_schedule_next() - the first time after @after_s at which @s fires in @zone. Both times are
  * seconds since 1970 in UTC. There always is one, if @s is from sw_schedule_parse(). */

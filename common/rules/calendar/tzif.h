@@ -32,7 +32,7 @@ bool sw_tzif_is_name(const char *name);
  *
  * Return: 0; SW_E_INVALID, also for a file with leap seconds or without a rule.
  */
-int sw_tzif_decode(const uint8_t *data, size_t len, int64_t since_s, struct sw_tzif *out,
-                   struct sw_err *err);
+[[nodiscard]] int sw_tzif_decode(const uint8_t *data, size_t len, int64_t since_s,
+                                 struct sw_tzif *out, struct sw_err *err);
 
 #endif

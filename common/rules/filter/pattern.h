@@ -28,6 +28,6 @@ bool sw_patterns_match(struct sw_patterns *p, const char *expr, const char *text
 
 /** sw_patterns_check() - whether all results so far are right. Return: 0; SW_E_INVALID if an
  * expression is longer than SW_PATTERN_MAX, has unsupported syntax or has reached a limit. */
-int sw_patterns_check(const struct sw_patterns *p, struct sw_err *err);
+[[nodiscard]] int sw_patterns_check(const struct sw_patterns *p, struct sw_err *err);
 
 #endif

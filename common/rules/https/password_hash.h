@@ -22,6 +22,6 @@ bool sw_password_is_hash(const char *text);
 bool sw_password_contains_hash(const char *text);
 /** sw_password_hash_check() - check that @hash can be verified, in about a second at most.
  * Return: 0; SW_E_INVALID, with a message that does not repeat it. */
-int sw_password_hash_check(const char *hash, struct sw_err *err);
+[[nodiscard]] int sw_password_hash_check(const char *hash, struct sw_err *err);
 
 #endif

@@ -20,8 +20,8 @@ enum sw_route_direction { SW_ROUTE_REQUEST, SW_ROUTE_RESPONSE };
  *
  * Return: 0; SW_E_INVALID. The message never repeats @value, which may be a token.
  */
-int sw_route_header_check(enum sw_route_direction direction, const char *name, const char *value,
-                          struct sw_err *err);
+[[nodiscard]] int sw_route_header_check(enum sw_route_direction direction, const char *name,
+                                        const char *value, struct sw_err *err);
 /** sw_route_header_is_same() - compare two names as CGI does, for which "_" equals "-". */
 bool sw_route_header_is_same(const char *a, const char *b);
 

@@ -27,14 +27,16 @@ uint32_t sw_release_of_version(const char *version);
 
 /** sw_release_admit() - check that @who, which runs @release, can be a node of a cluster that has
  * the number @cluster. Return: 0; SW_E_PRECONDITION, with what to do. */
-int sw_release_admit(const char *who, uint32_t release, uint32_t cluster, struct sw_err *err);
+[[nodiscard]] int sw_release_admit(const char *who, uint32_t release, uint32_t cluster,
+                                   struct sw_err *err);
 
 /** sw_release_check_client() - check that a client with the number @client is at most one release away
  * from a daemon with the number @daemon. Return: 0; SW_E_PRECONDITION, with what to do. */
-int sw_release_check_client(uint32_t client, uint32_t daemon, struct sw_err *err);
+[[nodiscard]] int sw_release_check_client(uint32_t client, uint32_t daemon, struct sw_err *err);
 
 /** sw_release_refuse() - say that @what, such as "a deploy", must wait until the nodes named in
  * @missing are upgraded. Return: SW_E_PRECONDITION. */
-int sw_release_refuse(const char *what, const struct sw_strs *missing, struct sw_err *err);
+[[nodiscard]] int sw_release_refuse(const char *what, const struct sw_strs *missing,
+                                    struct sw_err *err);
 
 #endif

@@ -32,6 +32,7 @@ extern const struct sw_setting_group sw_autoscale_group;
 
 /** sw_autoscale_parse() - read the settings. A percentage refers to the resources in @l.
  * Return: 0; SW_AUTOSCALE_OFF if the service has no maximum; SW_E_INVALID. */
-int sw_autoscale_parse(const struct sw_labels *l, struct sw_autoscale *out, struct sw_label_err *e);
+[[nodiscard]] int sw_autoscale_parse(const struct sw_labels *l, struct sw_autoscale *out,
+                                     struct sw_label_err *e);
 
 #endif

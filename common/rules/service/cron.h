@@ -37,11 +37,13 @@ extern const struct sw_setting_group sw_cron_group;
 
 /** sw_cron_parse() - read the schedule of a job. It does not check that the zone exists.
  * Return: 0; SW_E_INVALID, also if there is no schedule. */
-int sw_cron_parse(const struct sw_labels *l, struct sw_cron *out, struct sw_label_err *e);
+[[nodiscard]] int sw_cron_parse(const struct sw_labels *l, struct sw_cron *out,
+                                struct sw_label_err *e);
 
 /** sw_cron_timeout_check() - the check of SW_CRON_TIMEOUT. That label is not in sw_cron_group,
  * because an invalid time limit must not suspend the schedule.
  * Return: 0; SW_E_INVALID if the service has no schedule. */
-int sw_cron_timeout_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);
+[[nodiscard]] int sw_cron_timeout_check(const struct sw_labels *l, struct sw_label label,
+                                        struct sw_label_err *e);
 
 #endif

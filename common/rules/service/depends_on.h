@@ -27,12 +27,13 @@ struct sw_dependencies {
 };
 
 /** sw_dependencies_check() - the check of the label's row. Return: 0; SW_E_INVALID. */
-int sw_dependencies_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);
+[[nodiscard]] int sw_dependencies_check(const struct sw_labels *l, struct sw_label label,
+                                        struct sw_label_err *e);
 
 /** sw_dependencies_parse() - read the label. @out is empty if it is absent or invalid.
  * Return: 0; SW_E_INVALID. */
-int sw_dependencies_parse(const struct sw_labels *l, struct sw_dependencies *out,
-                          struct sw_label_err *e);
+[[nodiscard]] int sw_dependencies_parse(const struct sw_labels *l, struct sw_dependencies *out,
+                                        struct sw_label_err *e);
 
 /** sw_condition_name() - "started", "healthy" or "completed". Static. */
 const char *sw_condition_name(enum sw_condition c);

@@ -27,6 +27,7 @@ struct sw_generate sw_generate_default(void);
 /** sw_generate_set() - apply one option of the driver to @g: "length" (8 to 1024) or "charset"
  * ("alphanumeric" or "hex").
  * Return: 0; SW_E_INVALID for an unknown @key or an invalid @value. */
-int sw_generate_set(struct sw_generate *g, const char *key, const char *value, struct sw_err *err);
+[[nodiscard]] int sw_generate_set(struct sw_generate *g, const char *key, const char *value,
+                                  struct sw_err *err);
 
 #endif

@@ -36,8 +36,8 @@ extern const struct sw_setting_group sw_host_options_group;
 /** sw_host_options_parse() - read the labels of @l. A later device replaces an earlier one with the
  * same path in the container. @out: release with sw_host_options_fini(), also on failure.
  * Return: 0; SW_E_INVALID. */
-int sw_host_options_parse(const struct sw_labels *l, struct sw_host_options *out,
-                          struct sw_label_err *e);
+[[nodiscard]] int sw_host_options_parse(const struct sw_labels *l, struct sw_host_options *out,
+                                        struct sw_label_err *e);
 void sw_host_options_fini(struct sw_host_options *o);
 
 #endif

@@ -39,7 +39,8 @@ extern const struct sw_setting_group sw_placement_group;
 
 /** sw_placement_parse() - read the settings from @l, which is borrowed for the call.
  * Return: 0; SW_E_INVALID, in which case @out has the defaults. */
-int sw_placement_parse(const struct sw_labels *l, struct sw_placement *out, struct sw_label_err *e);
+[[nodiscard]] int sw_placement_parse(const struct sw_labels *l, struct sw_placement *out,
+                                     struct sw_label_err *e);
 
 /** sw_placement_is_default() - true if @p does not change how the service is placed. */
 bool sw_placement_is_default(const struct sw_placement *p);

@@ -19,6 +19,7 @@ struct sw_static_vips {
  * then empty. */
 bool sw_static_vips_parse(const char *value, struct sw_static_vips *out);
 /** sw_static_vips_check() - a sw_setting.check. */
-int sw_static_vips_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);
+[[nodiscard]] int sw_static_vips_check(const struct sw_labels *l, struct sw_label label,
+                                       struct sw_label_err *e);
 
 #endif

@@ -13,13 +13,15 @@
 #define SW_LOST_VOLUME_WAIT INT64_MAX
 
 /** sw_lost_volume_check() - the check of the label's row; @l is unused. Return: 0; SW_E_INVALID. */
-int sw_lost_volume_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);
+[[nodiscard]] int sw_lost_volume_check(const struct sw_labels *l, struct sw_label label,
+                                       struct sw_label_err *e);
 /** sw_lost_volume_ns() - how long a task waits with the label's @value, which is NULL for the
  * default: 0 for "new", SW_LOST_VOLUME_WAIT for "wait" and for an invalid value. */
 int64_t sw_lost_volume_ns(const char *value);
 
 /** sw_drain_volume_check() - the check of the label's row. Return: 0; SW_E_INVALID. */
-int sw_drain_volume_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);
+[[nodiscard]] int sw_drain_volume_check(const struct sw_labels *l, struct sw_label label,
+                                        struct sw_label_err *e);
 
 /** sw_drain_moves_volumes() - true if @l asks a drain to move the volumes; false if the label is
  * invalid. */
@@ -37,10 +39,11 @@ enum sw_mount_use sw_mount_use(const struct sw_labels *l, const char *target);
 /** sw_mount_label_is_for() - true if @key is that of the label for the mount at @target. */
 bool sw_mount_label_is_for(const char *key, const char *target);
 /** sw_mount_label_check() - the check of the label's row; @l is unused. Return: 0; SW_E_INVALID. */
-int sw_mount_label_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);
+[[nodiscard]] int sw_mount_label_check(const struct sw_labels *l, struct sw_label label,
+                                       struct sw_label_err *e);
 
 /** sw_volume_default_check() - check swarm.lost-volume or swarm.drain-volume as a label of the cluster.
  * Return: 0; SW_E_INVALID. */
-int sw_volume_default_check(struct sw_label label, struct sw_label_err *e);
+[[nodiscard]] int sw_volume_default_check(struct sw_label label, struct sw_label_err *e);
 
 #endif

@@ -64,8 +64,8 @@ const struct sw_setting *sw_setting_find(const char *key);
 
 /** sw_setting_read() - convert the label @key according to its type. An absent label gives its
  * default, or 0. Return: 0; SW_E_INVALID. */
-int sw_setting_read(const struct sw_labels *l, const char *key, int64_t *out,
-                    struct sw_label_err *e);
+[[nodiscard]] int sw_setting_read(const struct sw_labels *l, const char *key, int64_t *out,
+                                  struct sw_label_err *e);
 
 /** sw_setting_value() - likewise for the @value of a label, which is NULL if it is absent. An invalid
  * value gives the row's safe value or default. */
@@ -73,11 +73,12 @@ int64_t sw_setting_value(const char *key, const char *value);
 
 /** sw_setting_check() - validate @label, which is one of @l, together with its group.
  * Return: 0; SW_E_INVALID, which may name another label of the group. */
-int sw_setting_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);
+[[nodiscard]] int sw_setting_check(const struct sw_labels *l, struct sw_label label,
+                                   struct sw_label_err *e);
 
 /** sw_setting_check_value() - likewise without the group. */
-int sw_setting_check_value(const struct sw_labels *l, struct sw_label label,
-                           struct sw_label_err *e);
+[[nodiscard]] int sw_setting_check_value(const struct sw_labels *l, struct sw_label label,
+                                         struct sw_label_err *e);
 
 /** sw_setting_place_name() - "service", "container" and so on, for the lowest bit of @places. Static. */
 const char *sw_setting_place_name(unsigned places);

@@ -23,7 +23,7 @@ struct sw_pem {
 /** sw_pem_next() - decode the next block into @p.
  * Return: 0; SW_PEM_END; SW_E_INVALID, also for an encrypted key, with a message that begins with
  * "line 3: " and quotes nothing but the label; -ENOMEM. */
-int sw_pem_next(struct sw_pem *p, struct sw_err *err);
+[[nodiscard]] int sw_pem_next(struct sw_pem *p, struct sw_err *err);
 /** sw_pem_write() - append @der to @out as a block in the strict format. */
 void sw_pem_write(struct sw_buf *out, const char *label, const struct sw_buf *der);
 /** sw_pem_fini() - wipe and free the block. Usable with SW_CLEANUP(). */

@@ -13,7 +13,7 @@ void api_lines_progress(void *req, json_t *line);
 /** api_lines_done() - send the last line and finish @req. The arguments are those of a job's done(). */
 void api_lines_done(void *req, json_t *result, const struct sw_err *failed);
 /** api_backup_job() - backup_job_start() with the sessions of this manager. */
-int api_backup_job(const struct api *a, struct backup_job **out, const struct backup_job_options *o,
-                   struct sw_err *err);
+[[nodiscard]] int api_backup_job(const struct api *a, struct backup_job **out,
+                                 const struct backup_job_options *o, struct sw_err *err);
 
 #endif

@@ -12,9 +12,9 @@ extern const struct codec codec_config_ref;
 
 /* Name and labels stand beside the other members in JSON, in Annotations in the message. @msg is the
  * specification of a service, node, cluster, secret, config or network. */
-int part_read_name(void *msg, const json_t *v, struct sw_err *err);
-int part_write_name(const void *msg, json_t *o, const char *name);
-int part_read_labels(void *msg, const json_t *v, struct sw_err *err);
-int part_write_labels(const void *msg, json_t *o, const char *name);
+[[nodiscard]] int part_read_name(void *msg, const json_t *v, struct sw_err *err);
+[[nodiscard]] int part_write_name(const void *msg, json_t *o, const char *name);
+[[nodiscard]] int part_read_labels(void *msg, const json_t *v, struct sw_err *err);
+[[nodiscard]] int part_write_labels(const void *msg, json_t *o, const char *name);
 
 #endif

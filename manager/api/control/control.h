@@ -42,9 +42,9 @@ struct control_origin {
     const char *dropped; /* see manager/volume/rename.h; borrowed during the call */
 };
 /** control_service_create() - create a service, for a request from @by. */
-int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
-                           const struct control_origin *by, control_done *done, void *arg,
-                           struct sw_err *err);
+[[nodiscard]] int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
+                                         const struct control_origin *by, control_done *done,
+                                         void *arg, struct sw_err *err);
 
 struct control_service_update {
     const char *what;             /* id, name or prefix */
@@ -58,26 +58,26 @@ struct control_service_update {
      * stored specification gets no new defaults. */
     bool only_scales;
 };
-int control_service_update(struct control *c, const struct control_service_update *u,
-                           control_done *done, void *arg, struct sw_err *err);
-int control_service_remove(struct control *c, const char *what, control_done *done, void *arg,
-                           struct sw_err *err);
+[[nodiscard]] int control_service_update(struct control *c, const struct control_service_update *u,
+                                         control_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int control_service_remove(struct control *c, const char *what, control_done *done,
+                                         void *arg, struct sw_err *err);
 
 /** control_service_run() - start a run of the job @what now. The id that @done gets is the run's
  * iteration, in decimal. The errors are those of view_find() and manual_run_start(). */
-int control_service_run(struct control *c, const char *what, control_done *done, void *arg,
-                        struct sw_err *err);
+[[nodiscard]] int control_service_run(struct control *c, const char *what, control_done *done,
+                                      void *arg, struct sw_err *err);
 
 struct one_off_request;
 /** control_one_off() - one_off_create() with @r, which is borrowed during the call. @done gets the task's ID. */
-int control_one_off(struct control *c, const struct view_service *s,
-                    const struct one_off_request *r, control_done *done, void *arg,
-                    struct sw_err *err);
+[[nodiscard]] int control_one_off(struct control *c, const struct view_service *s,
+                                  const struct one_off_request *r, control_done *done, void *arg,
+                                  struct sw_err *err);
 
 /** control_stack_act() - stop or start the services of the stack @name, which is copied.
  * Return: 0; SW_E_NOT_FOUND; SW_E_CONFLICT for a stop while a deploy or a job without a schedule is running. */
-int control_stack_act(struct control *c, const char *name, bool stops, control_done *done,
-                      void *arg, struct sw_err *err);
+[[nodiscard]] int control_stack_act(struct control *c, const char *name, bool stops,
+                                    control_done *done, void *arg, struct sw_err *err);
 
 enum control_service_action {
     CONTROL_SERVICE_STOP,    /* end all tasks until the next start; no error if it is stopped */
@@ -93,55 +93,56 @@ struct control_service_request {
 /** control_service_act() - apply the action of @r (copied) to its service. The errors are
  * SW_E_INVALID for a job that does not support it, SW_E_CONFLICT if the state of its update does not
  * allow it, and those of view_find(). */
-int control_service_act(struct control *c, const struct control_service_request *r,
-                        control_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int control_service_act(struct control *c, const struct control_service_request *r,
+                                      control_done *done, void *arg, struct sw_err *err);
 
 /** control_check_log_driver() - sw_log_driver_check() of @d. Pure. */
-int control_check_log_driver(const Swarm__V1__LogDriver *d, struct sw_err *err);
+[[nodiscard]] int control_check_log_driver(const Swarm__V1__LogDriver *d, struct sw_err *err);
 /**
  * control_validate_service() - validate a whole service specification. Pure; create and update call
  * it.
  * @was is the specification being replaced, or NULL. An error that both have is ignored: it was
  * accepted before, perhaps by an earlier version, and must not block other changes.
  */
-int control_validate_service(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
-                             struct sw_err *err);
+[[nodiscard]] int control_validate_service(const Swarm__V1__ServiceSpec *spec,
+                                           const Swarm__V1__ServiceSpec *was, struct sw_err *err);
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
-int control_node_update(struct control *c, const char *what, uint64_t version,
-                        Swarm__V1__NodeSpec *spec, control_done *done, void *arg,
-                        struct sw_err *err);
+[[nodiscard]] int control_node_update(struct control *c, const char *what, uint64_t version,
+                                      Swarm__V1__NodeSpec *spec, control_done *done, void *arg,
+                                      struct sw_err *err);
 /** control_node_reboot() - create or renew the record of a planned reboot, or remove it if @plan is NULL.
  * @plan: owned. Its stage is PREPARING, or STOPPING to enter that stage. A renewal never shortens the record.
  * Fails with SW_E_CONFLICT if another node has a record, or if the boot ID or the stage does not fit. */
-int control_node_reboot(struct control *c, const char *what, Swarm__V1__NodeReboot *plan,
-                        control_done *done, void *arg, struct sw_err *err);
-int control_node_remove(struct control *c, const char *what, bool force, control_done *done,
-                        void *arg, struct sw_err *err);
+[[nodiscard]] int control_node_reboot(struct control *c, const char *what,
+                                      Swarm__V1__NodeReboot *plan, control_done *done, void *arg,
+                                      struct sw_err *err);
+[[nodiscard]] int control_node_remove(struct control *c, const char *what, bool force,
+                                      control_done *done, void *arg, struct sw_err *err);
 /** control_node_drop() - remove a node unconditionally, even a manager. It must have left the Raft
  * configuration already. */
-int control_node_drop(struct control *c, const char *what, control_done *done, void *arg,
-                      struct sw_err *err);
+[[nodiscard]] int control_node_drop(struct control *c, const char *what, control_done *done,
+                                    void *arg, struct sw_err *err);
 
 /* ---- networks -------------------------------------------------------------------------------- */
 
-int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, control_done *done,
-                           void *arg, struct sw_err *err);
+[[nodiscard]] int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec,
+                                         control_done *done, void *arg, struct sw_err *err);
 /** control_network_enlarge() - add a subnet to the ingress network; see ingress_enlarge(). @subnet is
  * copied. */
-int control_network_enlarge(struct control *c, const char *what, const char *subnet,
-                            control_done *done, void *arg, struct sw_err *err);
-int control_network_remove(struct control *c, const char *what, control_done *done, void *arg,
-                           struct sw_err *err);
+[[nodiscard]] int control_network_enlarge(struct control *c, const char *what, const char *subnet,
+                                          control_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int control_network_remove(struct control *c, const char *what, control_done *done,
+                                         void *arg, struct sw_err *err);
 
 /* ---- the swarm ------------------------------------------------------------------------------- */
 
 /** control_validate_cluster() - validate a whole swarm specification. Pure; used for updates and
  * for a new swarm. @was is the specification being replaced, or NULL. Earlier versions accepted
  * any name, so an unchanged name is allowed. */
-int control_validate_cluster(const Swarm__V1__ClusterSpec *spec, const Swarm__V1__ClusterSpec *was,
-                             struct sw_err *err);
+[[nodiscard]] int control_validate_cluster(const Swarm__V1__ClusterSpec *spec,
+                                           const Swarm__V1__ClusterSpec *was, struct sw_err *err);
 
 struct control_cluster_update {
     uint64_t version;
@@ -151,15 +152,15 @@ struct control_cluster_update {
     bool rotate_unlock_key;
     bool rotate_data_keys; /* of the overlay: a new epoch begins, whatever the period */
 };
-int control_cluster_update(struct control *c, const struct control_cluster_update *u,
-                           control_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int control_cluster_update(struct control *c, const struct control_cluster_update *u,
+                                         control_done *done, void *arg, struct sw_err *err);
 
 /* ---- secrets and configs --------------------------------------------------------------------- */
 
-int control_secret_create(struct control *c, Swarm__V1__SecretSpec *spec, control_done *done,
-                          void *arg, struct sw_err *err);
-int control_config_create(struct control *c, Swarm__V1__ConfigSpec *spec, control_done *done,
-                          void *arg, struct sw_err *err);
+[[nodiscard]] int control_secret_create(struct control *c, Swarm__V1__SecretSpec *spec,
+                                        control_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int control_config_create(struct control *c, Swarm__V1__ConfigSpec *spec,
+                                        control_done *done, void *arg, struct sw_err *err);
 
 struct control_data_update { /* all copied */
     enum view_kind kind;     /* VIEW_SECRET or VIEW_CONFIG */
@@ -177,11 +178,12 @@ struct control_data_update { /* all copied */
 };
 /** control_data_update() - update the labels of a secret or config. New content creates a new
  * revision, and the services that use the object are updated to it. */
-int control_data_update(struct control *c, const char *what, const struct control_data_update *u,
-                        control_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int control_data_update(struct control *c, const char *what,
+                                      const struct control_data_update *u, control_done *done,
+                                      void *arg, struct sw_err *err);
 /** control_data_is_new() - true if @u would replace the content of the secret or config @o. */
 bool control_data_is_new(const struct view_object *o, const struct control_data_update *u);
-int control_data_remove(struct control *c, enum view_kind kind, const char *what,
-                        control_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int control_data_remove(struct control *c, enum view_kind kind, const char *what,
+                                      control_done *done, void *arg, struct sw_err *err);
 
 #endif

@@ -33,8 +33,8 @@
  * Return: 0; SW_E_INVALID for a bad address in the field HostIP. @spec may then be
  * partly changed.
  */
-int host_ip_resolve(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *current,
-                    struct sw_err *err);
+[[nodiscard]] int host_ip_resolve(Swarm__V1__ServiceSpec *spec,
+                                  const Swarm__V1__ServiceSpec *current, struct sw_err *err);
 
 /** host_ip_is_deploy() - whether the unresolved @spec of a request has DefaultHostIP, and so was not
  * merely read and sent back. */
@@ -48,8 +48,9 @@ bool host_ip_is_deploy(const Swarm__V1__ServiceSpec *spec);
  * Return: 0; SW_E_INVALID, with the remedies, if that would close a port, or if a port without an
  * address bypasses auth or allow of a route.
  */
-int host_ip_decide(const struct view *v, Swarm__V1__ServiceSpec *spec,
-                   const Swarm__V1__ServiceSpec *current, bool is_deploy, struct sw_err *err);
+[[nodiscard]] int host_ip_decide(const struct view *v, Swarm__V1__ServiceSpec *spec,
+                                 const Swarm__V1__ServiceSpec *current, bool is_deploy,
+                                 struct sw_err *err);
 
 /** host_ip_warn() - append to @out a text for each address in the resolved @spec that no node is
  * known to have, and for the ports that the default closes. @current: as above. */

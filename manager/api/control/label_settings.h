@@ -20,7 +20,7 @@ void label_settings_find_cycles(const struct view *v, const Swarm__V1__ServiceSp
 /** dependency_cycle_check() - check that no chain of dependencies leads from @spec back to it, unless
  * the stored service of that name has the same dependencies.
  * Return: 0; SW_E_INVALID, naming a shortest cycle. */
-int dependency_cycle_check(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                           struct sw_err *err);
+[[nodiscard]] int dependency_cycle_check(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                         struct sw_err *err);
 
 #endif

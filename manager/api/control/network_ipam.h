@@ -7,7 +7,7 @@
 
 /** network_ipam_check() - check the subnets, ranges, gateways and auxiliary addresses of @spec
  * against each other, its MTU and the networks in @v. Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED. */
-int network_ipam_check(const struct view *v, const Swarm__V1__NetworkSpec *spec,
-                       struct sw_err *err);
+[[nodiscard]] int network_ipam_check(const struct view *v, const Swarm__V1__NetworkSpec *spec,
+                                     struct sw_err *err);
 
 #endif

@@ -18,8 +18,8 @@ enum control_outcome { CONTROL_KEPT, CONTROL_CREATED, CONTROL_UPDATED, CONTROL_N
 
 /** control_network_put() - create the network, unless its stack has one of that name. With @x NULL, only check.
  * Return: CONTROL_KEPT; CONTROL_CREATED; the errors of control_network_create(). */
-int control_network_put(struct control *c, struct txn *x, const Swarm__V1__NetworkSpec *spec,
-                        struct sw_err *err);
+[[nodiscard]] int control_network_put(struct control *c, struct txn *x,
+                                      const Swarm__V1__NetworkSpec *spec, struct sw_err *err);
 
 struct control_file {
     enum view_kind kind; /* VIEW_SECRET or VIEW_CONFIG */
@@ -29,8 +29,8 @@ struct control_file {
 };
 /** control_data_put() - create or update a secret or config. Of the services that use it, only those of other
  * stacks are updated. Return: a control_outcome; the errors of control_data_update(). */
-int control_data_put(struct control *c, struct txn *x, const struct control_file *file,
-                     struct sw_err *err);
+[[nodiscard]] int control_data_put(struct control *c, struct txn *x,
+                                   const struct control_file *file, struct sw_err *err);
 
 struct control_put {
     struct control_origin by;
@@ -53,8 +53,9 @@ struct control_put {
 /** control_service_put() - create or update a service. Ports are not compared with those of its own stack.
  * @spec: after control_service_prepare() and control_service_unbind()
  * Return: 0; the errors of control_service_create(). */
-int control_service_put(struct control *c, struct txn *x, const Swarm__V1__ServiceSpec *spec,
-                        struct control_put *p, struct sw_err *err);
+[[nodiscard]] int control_service_put(struct control *c, struct txn *x,
+                                      const Swarm__V1__ServiceSpec *spec, struct control_put *p,
+                                      struct sw_err *err);
 /** control_service_has_ended() - true if a deploy of @next, unless it is a step, replaces the tasks of @s because one has ended. */
 bool control_service_has_ended(const struct view_service *s, const Swarm__V1__ServiceSpec *next);
 /** control_service_unbind() - make @spec refer to networks, secrets and configs only by name. */
@@ -75,8 +76,8 @@ void control_service_check_references(const struct view *v, const Swarm__V1__Ser
 
 /** control_check_ports() - check that no service other than @self, or those of @stack, publishes a port of @want.
  * @want and @stack may be NULL. Return: 0; SW_E_INVALID. */
-int control_check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, uint64_t self,
-                        const char *stack, struct sw_err *err);
+[[nodiscard]] int control_check_ports(struct control *c, const Swarm__V1__EndpointSpec *want,
+                                      uint64_t self, const char *stack, struct sw_err *err);
 /** control_ports_clash() - true if two services cannot have these ports. */
 bool control_ports_clash(const Swarm__V1__PortConfig *a, const Swarm__V1__PortConfig *b);
 

@@ -8,7 +8,8 @@
 
 /** rollback_check_removal() - refuse to remove the secret, config or network @o while an unfinished
  * update may need it. Return: 0; SW_E_CONFLICT. */
-int rollback_check_removal(const struct view *v, const struct view_object *o, struct sw_err *err);
+[[nodiscard]] int rollback_check_removal(const struct view *v, const struct view_object *o,
+                                         struct sw_err *err);
 
 /** rollback_restore_revisions() - in @t, an earlier specification of @s whose secrets and configs all
  * exist, replace each revision that is no longer kept by the newest. */

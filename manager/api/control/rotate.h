@@ -14,8 +14,9 @@
  *
  * Return: 0; SW_E_INVALID; SW_E_PRECONDITION for a signal if a service has the content in a variable.
  */
-int rotate_content(const struct view *v, const struct view_object *o,
-                   const struct control_data_update *u, struct txn *x, struct sw_err *err);
+[[nodiscard]] int rotate_content(const struct view *v, const struct view_object *o,
+                                 const struct control_data_update *u, struct txn *x,
+                                 struct sw_err *err);
 
 /**
  * rotate_settle() - fill in the revisions in a specification that a user has submitted

@@ -11,11 +11,11 @@
 
 /** templates_check_fields() - check the hostname, environment, mounts and log tag of @spec.
  * Return: 0; SW_E_INVALID; -ENOMEM. */
-int templates_check_fields(const Swarm__V1__ServiceSpec *spec, struct sw_err *err);
+[[nodiscard]] int templates_check_fields(const Swarm__V1__ServiceSpec *spec, struct sw_err *err);
 
 /** templates_check_commands() - refuse a call of "secret" in the command or health check of @spec, which are no
  * templates. Return: 0; SW_E_INVALID. */
-int templates_check_commands(const Swarm__V1__ServiceSpec *spec, struct sw_err *err);
+[[nodiscard]] int templates_check_commands(const Swarm__V1__ServiceSpec *spec, struct sw_err *err);
 
 /** templates_warn() - append to @out a text for the first secret or config of @spec whose newest
  * content cannot be expanded for that service. The references need not be resolved.

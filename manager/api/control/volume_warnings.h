@@ -11,8 +11,8 @@
  * @was: the specification that @spec replaces, or NULL. Both have a container.
  * At most 32 mounts are compared with the nodes and services.
  * Return: 0; SW_E_INVALID. */
-int volume_check_options(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                         const Swarm__V1__ServiceSpec *was, struct sw_err *err);
+[[nodiscard]] int volume_check_options(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                       const Swarm__V1__ServiceSpec *was, struct sw_err *err);
 
 /** volume_warn_of_plugins() - add a line to @out for each volume plugin of @c that no node has. */
 void volume_warn_of_plugins(const struct view *v, const Swarm__V1__ContainerSpec *c,

@@ -10,27 +10,29 @@
 
 /** control_volume_move() - start a move. @moves is borrowed, and @request is copied; its time is
  * ignored. @done gets the id of the move in decimal. The errors are those of volume_moves_start(). */
-int control_volume_move(struct control *c, struct volume_moves *moves,
-                        const struct volume_move_request *request, control_done *done, void *arg,
-                        struct sw_err *err);
+[[nodiscard]] int control_volume_move(struct control *c, struct volume_moves *moves,
+                                      const struct volume_move_request *request, control_done *done,
+                                      void *arg, struct sw_err *err);
 
 /** control_volume_move_cancel() - abort the move @id. The errors are those of
  * volume_moves_cancel(). */
-int control_volume_move_cancel(struct control *c, uint64_t id, control_done *done, void *arg,
-                               struct sw_err *err);
+[[nodiscard]] int control_volume_move_cancel(struct control *c, uint64_t id, control_done *done,
+                                             void *arg, struct sw_err *err);
 
 /** control_volume_use() - commit volume_use(), and return its errors. @request is copied; its time
  * is ignored. */
-int control_volume_use(struct control *c, const struct volume_use_request *request,
-                       control_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int control_volume_use(struct control *c, const struct volume_use_request *request,
+                                     control_done *done, void *arg, struct sw_err *err);
 
 /** control_volume_restore() - store @request (copied). @done gets its ID.
  * @lost: NULL; for a lost node, the answer of volume_restore_lost_node(), borrowed for the call
  * Return: as that or volume_restore_create(); SW_E_NOT_MODIFIED if a lost node needs no further restore. */
-int control_volume_restore(struct control *c, const Swarm__V1__VolumeRestore *request, json_t *lost,
-                           control_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int control_volume_restore(struct control *c, const Swarm__V1__VolumeRestore *request,
+                                         json_t *lost, control_done *done, void *arg,
+                                         struct sw_err *err);
 /** control_volume_restore_cancel() - make @stored fail, unless it changes meanwhile. */
-int control_volume_restore_cancel(struct control *c, const Swarm__V1__Resource *stored,
-                                  control_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int control_volume_restore_cancel(struct control *c,
+                                                const Swarm__V1__Resource *stored,
+                                                control_done *done, void *arg, struct sw_err *err);
 
 #endif

@@ -20,11 +20,11 @@ struct control_webhook { /* all copied */
 
 /** control_webhook_add() - Return: 0, and done() follows; SW_E_INVALID; SW_E_CONFLICT if the name is
  * in use; SW_E_PRECONDITION if there are too many. */
-int control_webhook_add(struct control *c, const struct control_webhook *w, control_done *done,
-                        void *arg, struct sw_err *err);
+[[nodiscard]] int control_webhook_add(struct control *c, const struct control_webhook *w,
+                                      control_done *done, void *arg, struct sw_err *err);
 /** control_webhook_remove() - Return: 0, and done() follows; SW_E_NOT_FOUND. */
-int control_webhook_remove(struct control *c, const char *name, control_done *done, void *arg,
-                           struct sw_err *err);
+[[nodiscard]] int control_webhook_remove(struct control *c, const char *name, control_done *done,
+                                         void *arg, struct sw_err *err);
 /** control_webhook_find() - the webhook, borrowed from @v. Return: NULL with SW_E_NOT_FOUND in @err. */
 const Swarm__V1__AlertWebhook *control_webhook_find(const struct view *v, const char *name,
                                                     struct sw_err *err);

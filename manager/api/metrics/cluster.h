@@ -36,6 +36,6 @@ void cluster_report_init(struct cluster_report *r, const struct view *v, struct 
 void cluster_report_fini(struct cluster_report *r); /* legal on a zeroed struct */
 /** cluster_report_step() - count one task, read one record of a volume, or append the samples of one object to @out.
  * Return: CLUSTER_REPORT_MORE; CLUSTER_REPORT_END. */
-int cluster_report_step(struct cluster_report *r, struct sw_buf *out);
+[[nodiscard]] int cluster_report_step(struct cluster_report *r, struct sw_buf *out);
 
 #endif

@@ -22,8 +22,8 @@ struct metrics_options { /* all borrowed until metrics_free() */
 
 /** metrics_new() - add the routes to @router, which must not be used after metrics_free().
  * @out: returned. @o: copied. Return: 0; -ENOMEM. */
-int metrics_new(struct metrics **out, const struct metrics_options *o, struct http_router *router,
-                struct sw_err *err);
+[[nodiscard]] int metrics_new(struct metrics **out, const struct metrics_options *o,
+                              struct http_router *router, struct sw_err *err);
 /** metrics_free() - call it after api_stop() and when the proposer and the driver no longer run, but
  * before the view is freed. NULL is legal. */
 void metrics_free(struct metrics *m);

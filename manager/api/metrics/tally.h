@@ -32,7 +32,7 @@ void tally_free(struct tally *t); /* NULL is legal */
 
 /** tally_count() - count one task that has not been counted yet.
  * Return: TALLY_COMPLETE if there was none; TALLY_MORE. */
-int tally_count(struct tally *t);
+[[nodiscard]] int tally_count(struct tally *t);
 /** tally_is_complete() - true if tally_count() would have nothing to do. */
 bool tally_is_complete(const struct tally *t);
 

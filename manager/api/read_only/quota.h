@@ -43,7 +43,8 @@ void quota_free(struct quota *q);
 
 /** quota_enter() - queue @r, which is borrowed until quota_leave(), for the node with key @node.
  * Return: 0; SW_E_EXHAUSTED if the node has too many. */
-int quota_enter(struct quota *q, uint64_t node, struct quota_request *r, struct sw_err *err);
+[[nodiscard]] int quota_enter(struct quota *q, uint64_t node, struct quota_request *r,
+                              struct sw_err *err);
 /** quota_charge() - @r has done @work, in the units of manager/api/list.h. */
 void quota_charge(struct quota_request *r, size_t work);
 /** quota_leave() - @r has ended, or no longer waits. */

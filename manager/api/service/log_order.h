@@ -37,7 +37,8 @@ static inline size_t log_queue_bytes(const struct log_queue *q)
 
 /** log_order_push() - append a copy of @line to @q, which is borrowed until it is empty again.
  * Return: 0; -ENOMEM. */
-int log_order_push(struct log_order *o, struct log_queue *q, const struct log_line *line);
+[[nodiscard]] int log_order_push(struct log_order *o, struct log_queue *q,
+                                 const struct log_line *line);
 /** log_order_peek() - set @line to the oldest first line of any queue. Its data is borrowed until
  * the next push or pop. Return: its queue; NULL if all are empty. */
 struct log_queue *log_order_peek(const struct log_order *o, struct log_line *line);

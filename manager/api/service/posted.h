@@ -19,8 +19,8 @@ struct api_posted_service { /* all borrowed */
 
 /** api_read_service() - decode @p, and append to @warnings what is ignored.
  * @out: returned, pb_free(); it has a container, but need not be valid. Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED. */
-int api_read_service(const struct api_posted_service *p, Swarm__V1__ServiceSpec **out,
-                     struct sw_strs *warnings, struct sw_err *err);
+[[nodiscard]] int api_read_service(const struct api_posted_service *p, Swarm__V1__ServiceSpec **out,
+                                   struct sw_strs *warnings, struct sw_err *err);
 /** api_default_mode() - give @s one replica if it has no mode. */
 void api_default_mode(Swarm__V1__ServiceSpec *s);
 

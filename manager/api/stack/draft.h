@@ -28,8 +28,8 @@ void stack_draft_add_service(struct stack_items *to, Swarm__V1__StackService *se
 void stack_draft_add_file(struct stack_draft *d, enum view_kind kind, void *spec);
 
 /** stack_draft_load() - fill the empty @d with the stored manifest @m. Return: 0; SW_E_CORRUPT if an item is missing. */
-int stack_draft_load(struct stack_draft *d, const struct view *v, const Swarm__V1__StackManifest *m,
-                     struct sw_err *err);
+[[nodiscard]] int stack_draft_load(struct stack_draft *d, const struct view *v,
+                                   const Swarm__V1__StackManifest *m, struct sw_err *err);
 /** stack_draft_keep() - append the service @s to d->kept, as it is now. */
 void stack_draft_keep(struct stack_draft *d, const struct view *v, const struct view_service *s);
 /** stack_draft_find() - fill the empty @d with what the stack @name runs now, if its target revision does not describe

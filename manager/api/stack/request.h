@@ -46,10 +46,11 @@ void stack_request_fini(struct stack_request *r);
 void stack_refuse(struct stack_request *r, enum view_kind kind, const char *name, const char *text);
 /** stack_check_base() - Return: 0; SW_E_CONFLICT if another request has been accepted since the client read the stack.
  * If @may_repeat, the last request may have the same base. */
-int stack_check_base(const struct stack_request *r, bool may_repeat, struct sw_err *err);
+[[nodiscard]] int stack_check_base(const struct stack_request *r, bool may_repeat,
+                                   struct sw_err *err);
 
 /** stack_read() - decode all but the services of a deploy, or load the revision of a rollback. */
-int stack_read(struct stack_request *r, struct sw_err *err);
+[[nodiscard]] int stack_read(struct stack_request *r, struct sw_err *err);
 /** stack_read_service() - decode the service number @i of a deploy.
  * @out: returned, pb_free(); NULL after a refusal. @warnings gets what is ignored. */
 void stack_read_service(struct stack_request *r, size_t i, Swarm__V1__StackService **out,
@@ -67,7 +68,7 @@ void stack_check_together(struct stack_request *r);
 enum { STACK_COMMIT_ITEMS = 1 };
 /** stack_commit() - add the request to @x. That stays empty if the request is stored already.
  * Return: 0; STACK_COMMIT_ITEMS if @x has only items, and the call must be repeated after their commit; SW_E_CONFLICT. */
-int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err);
+[[nodiscard]] int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err);
 
 /* ---- copy.c ---------------------------------------------------------------------------------- */
 
@@ -79,16 +80,17 @@ void stack_copy_plan(struct stack_request *r);
 void stack_copy_commit(const struct stack_request *r, Swarm__V1__Stack *s, struct txn *x);
 /** stack_copy_start() - copy what the dry run @r has planned. On success it answers @req, and no longer needs @r.
  * Return: 0; SW_E_CONFLICT for a refusal; SW_E_INVALID; the errors of backup_job_start(). */
-int stack_copy_start(struct stack_request *r, struct http_request *req, struct sw_err *err);
+[[nodiscard]] int stack_copy_start(struct stack_request *r, struct http_request *req,
+                                   struct sw_err *err);
 
 /* ---- upload.c -------------------------------------------------------------------------------- */
 
 /** stack_upload_indexes() - add those "Secrets" of r->body to @x that are not stored yet. If there are none, r->missing
  * has the chunks that they lack. Return: 0; SW_E_INVALID; SW_E_CONFLICT if a name is taken. */
-int stack_upload_indexes(struct stack_request *r, struct txn *x, struct sw_err *err);
+[[nodiscard]] int stack_upload_indexes(struct stack_request *r, struct txn *x, struct sw_err *err);
 /** stack_upload_chunks() - read a few streams at *@at, advance it towards @end, and add the new chunks to @x.
  * Return: 0; as sw_chunk_expand(). */
-int stack_upload_chunks(const struct view *v, const uint8_t **at, const uint8_t *end, struct txn *x,
-                        struct sw_err *err);
+[[nodiscard]] int stack_upload_chunks(const struct view *v, const uint8_t **at, const uint8_t *end,
+                                      struct txn *x, struct sw_err *err);
 
 #endif

@@ -25,7 +25,7 @@ struct stack_step {
 /** stack_apply() - write the next objects of the target revision, and begin VERIFYING after the last.
  * Return: 0; an error, after which the transaction must be discarded. @service is then set to the name of the service
  * that it is about, or to "". */
-int stack_apply(struct stack_step *x, const char **service, struct sw_err *err);
+[[nodiscard]] int stack_apply(struct stack_step *x, const char **service, struct sw_err *err);
 /** stack_changes_relations() - true if a service has the name of @spec, but other dependencies or affinities. */
 bool stack_changes_relations(const struct view *v, const Swarm__V1__ServiceSpec *spec);
 

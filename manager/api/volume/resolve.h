@@ -26,12 +26,12 @@ struct resolved_volume { /* borrowed from the view, and @name from the reference
  * node is not ready or its list is incomplete. SW_E_NOT_FOUND for an unknown node, or if no node has
  * the volume.
  */
-int volume_resolve(const struct view *v, const char *ref, struct resolved_volume *out,
-                   struct sw_err *err);
+[[nodiscard]] int volume_resolve(const struct view *v, const char *ref, struct resolved_volume *out,
+                                 struct sw_err *err);
 
 /** volume_resolve_current() - likewise, but if several nodes list "NAME" and exactly one copy is current,
  * select that one. Not for requests that overwrite the volume. */
-int volume_resolve_current(const struct view *v, const char *ref, struct resolved_volume *out,
-                           struct sw_err *err);
+[[nodiscard]] int volume_resolve_current(const struct view *v, const char *ref,
+                                         struct resolved_volume *out, struct sw_err *err);
 
 #endif

@@ -21,7 +21,7 @@ bool restore_mounts_template(const struct view_service *s, const Swarm__V1__Form
                              const char *name);
 /** restore_edit() - a copy of the record, to release with pb_free().
  * Return: 0; SW_E_PRECONDITION if no restore is in progress. */
-int restore_edit(const struct view *v, Swarm__V1__Restore **out, struct sw_err *err);
+[[nodiscard]] int restore_edit(const struct view *v, Swarm__V1__Restore **out, struct sw_err *err);
 
 /** restore_convert() - remove the nodes from the state of a backup, with all that refers to them, and
  * hold everything. No control loop may run until all of @x is applied. */
@@ -35,27 +35,27 @@ void restore_convert(const struct view *v, const char *backup_id, int64_t now_ns
  * It can be repeated, and gives the same plan for the same nodes.
  * Return: 0; SW_E_INVALID; SW_E_PRECONDITION.
  */
-int restore_plan(const struct view *v, const Swarm__V1__Restore *given, struct txn *x,
-                 struct sw_err *err);
+[[nodiscard]] int restore_plan(const struct view *v, const Swarm__V1__Restore *given, struct txn *x,
+                               struct sw_err *err);
 
 /** restore_install_path() - the path of the host to which the files of @volume, an entry of the plan, are to be
  * moved; borrowed. Return: NULL if they stay in the volume. */
 const char *restore_install_path(const Swarm__V1__RestoreVolume *volume);
 /** restore_note_installed() - that was done for the bind mount @name of the former node @node_id.
  * Return: 0; SW_E_INVALID; SW_E_PRECONDITION. */
-int restore_note_installed(const struct view *v, const char *node_id, const char *name,
-                           struct txn *x, struct sw_err *err);
+[[nodiscard]] int restore_note_installed(const struct view *v, const char *node_id,
+                                         const char *name, struct txn *x, struct sw_err *err);
 
 /** restore_finish() - the data of plan number @generation is on the nodes: label them, bind the slots
  * to their volumes and release the tasks. Return: 0; SW_E_PRECONDITION. */
-int restore_finish(const struct view *v, uint32_t generation, int64_t now_ns, struct txn *x,
-                   struct sw_err *err);
+[[nodiscard]] int restore_finish(const struct view *v, uint32_t generation, int64_t now_ns,
+                                 struct txn *x, struct sw_err *err);
 
 /** restore_release() - release the @n holds with @names, or without names all but that of missing data.
  * Return: 0, also if they are not held; SW_E_INVALID; SW_E_PRECONDITION before restore_finish(),
  * except for HOLD_EGRESS alone. */
-int restore_release(const struct view *v, char *const *names, size_t n, struct txn *x,
-                    struct sw_err *err);
+[[nodiscard]] int restore_release(const struct view *v, char *const *names, size_t n, struct txn *x,
+                                  struct sw_err *err);
 
 /** restore_problem() - append what is held and what to do. Return: since when, in ns; 0 if nothing is. */
 int64_t restore_problem(const struct view *v, struct sw_buf *text);

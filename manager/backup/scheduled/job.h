@@ -42,8 +42,8 @@ struct backup_job_options { /* borrowed for the call, except for @arg */
 
 /** backup_job_start() - @out is valid until done() or backup_job_cancel().
  * Return: 0; SW_E_NOT_FOUND if it needs a schedule, and there is none; SW_E_UNAVAILABLE if no swarmd is connected. */
-int backup_job_start(struct backup_job **out, const struct backup_sessions *s,
-                     const struct backup_job_options *o, struct sw_err *err);
+[[nodiscard]] int backup_job_start(struct backup_job **out, const struct backup_sessions *s,
+                                   const struct backup_job_options *o, struct sw_err *err);
 /** backup_job_cancel() - stop and free it; no callback follows. NULL is legal. */
 void backup_job_cancel(struct backup_job *job);
 

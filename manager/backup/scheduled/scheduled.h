@@ -27,7 +27,7 @@ struct backups *backups_new(struct leader_loop *loop, const struct backup_sessio
 
 /** backups_check_writable() - Return: 0; SW_E_NOT_FOUND without a schedule; SW_E_PRECONDITION while
  * backups are held after a restore. */
-int backups_check_writable(const struct view *v, struct sw_err *err);
+[[nodiscard]] int backups_check_writable(const struct view *v, struct sw_err *err);
 /** backups_request() - make a backup that begins after this call. @w is borrowed until done(),
  * which runs inside this call if no backup can be made. */
 void backups_request(struct backups *s, struct backup_waiter *w);

@@ -24,9 +24,9 @@ const Swarm__V1__Resource *volume_restore_next(const struct view *v);
 
 /** volume_restore_create() - check @request, and add it to @x under the name @id.
  * Return: 0; SW_E_INVALID; SW_E_CONFLICT; SW_E_PRECONDITION if the cluster has no backups. */
-int volume_restore_create(const struct view *v, const char *id,
-                          const Swarm__V1__VolumeRestore *request, struct txn *x,
-                          struct sw_err *err);
+[[nodiscard]] int volume_restore_create(const struct view *v, const char *id,
+                                        const Swarm__V1__VolumeRestore *request, struct txn *x,
+                                        struct sw_err *err);
 
 /**
  * volume_restore_lost_node() - add to @x a restore for each group of volumes that tasks use together on
@@ -38,9 +38,9 @@ int volume_restore_create(const struct view *v, const char *id,
  * Return: 0, even if it adds nothing; SW_E_INVALID; SW_E_NOT_FOUND; SW_E_PRECONDITION if the node is not down;
  * SW_E_CONFLICT if an unfinished restore of it has another backup or target.
  */
-int volume_restore_lost_node(const struct view *v, const char *id,
-                             const Swarm__V1__VolumeRestore *request, struct txn *x, json_t *answer,
-                             struct sw_err *err);
+[[nodiscard]] int volume_restore_lost_node(const struct view *v, const char *id,
+                                           const Swarm__V1__VolumeRestore *request, struct txn *x,
+                                           json_t *answer, struct sw_err *err);
 /** volume_restore_lost_home() - the home with data that @record (may be NULL) has on a node with @hostname that is
  * down or was removed. Return: borrowed; NULL if there is none. */
 const Swarm__V1__VolumeCopy *volume_restore_lost_home(const struct view *v,
@@ -62,9 +62,9 @@ struct restore_capacity {
 
 /** volume_restore_plan() - take @r from PLANNING to RESTORING, with the volumes of @manifest. @capacity may be NULL.
  * Return: 0; SW_E_NOT_FOUND, SW_E_CONFLICT or SW_E_PRECONDITION with advice; @r is then partly changed. */
-int volume_restore_plan(const struct view *v, const Swarm__V1__Manifest *manifest,
-                        const struct restore_capacity *capacity, Swarm__V1__VolumeRestore *r,
-                        struct sw_err *err);
+[[nodiscard]] int volume_restore_plan(const struct view *v, const Swarm__V1__Manifest *manifest,
+                                      const struct restore_capacity *capacity,
+                                      Swarm__V1__VolumeRestore *r, struct sw_err *err);
 
 /** volume_restore_new_primary() - the node on which @r continues, because all its volumes have failed over or
  * were moved there. Return: borrowed from @v; NULL if it stays on its node. */
@@ -77,8 +77,8 @@ void volume_restore_committed(Swarm__V1__VolumeRestore *r, const json_t *reply);
 /** volume_restore_activate() - add to @x the switch to one restored copy, or make @r COMPLETE if none is left.
  * Return: 0; SW_E_UNAVAILABLE until the node has reported the volumes; SW_E_CONFLICT if what was lost has returned;
  * the errors of volume_use(). */
-int volume_restore_activate(const struct view *v, Swarm__V1__VolumeRestore *r, int64_t now_ns,
-                            struct txn *x, struct sw_err *err);
+[[nodiscard]] int volume_restore_activate(const struct view *v, Swarm__V1__VolumeRestore *r,
+                                          int64_t now_ns, struct txn *x, struct sw_err *err);
 
 /** volume_restore_may_retry() - true if a stage that has failed with @code may succeed when it is repeated. */
 bool volume_restore_may_retry(int code);

@@ -19,7 +19,8 @@
  *
  * Return: 0; SW_E_NOT_FOUND if only workers have the name, one of which @err names.
  */
-int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *req,
-               size_t rotation, Swarm__V1__LocateImageReply *reply, struct sw_err *err);
+[[nodiscard]] int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *req,
+                             size_t rotation, Swarm__V1__LocateImageReply *reply,
+                             struct sw_err *err);
 
 #endif

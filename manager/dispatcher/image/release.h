@@ -36,8 +36,9 @@ struct released_images {
  * It visits the nodes until it has found the copies that it needs.
  * Return: 0; SW_E_UNAVAILABLE if @node has no session; SW_E_INVALID if @req is too long.
  */
-int release_images(struct dispatcher *d, uint64_t node, const Swarm__V1__ReleaseImagesRequest *req,
-                   protobuf_c_boolean *removable, struct sw_err *err);
+[[nodiscard]] int release_images(struct dispatcher *d, uint64_t node,
+                                 const Swarm__V1__ReleaseImagesRequest *req,
+                                 protobuf_c_boolean *removable, struct sw_err *err);
 
 /** release_state_id() - identifies the cluster and its last restore; 0 without a cluster. A state with
  * another ID may lack the service that needs a build, so it cannot declare that build superseded. */

@@ -58,8 +58,8 @@ void subscriptions_restart(struct subscriptions *all, uint64_t key);
 /** subscriptions_write() - append SessionDown.tables to @out until it has about @limit_bytes.
  * @work: increased by the units used, as in catalog_work().
  * Return: 0 if the node is now up to date; 1 if more remains; -ENOMEM. */
-int subscriptions_write(struct subscriptions *all, struct sw_buf *out, size_t limit_bytes,
-                        size_t *work);
+[[nodiscard]] int subscriptions_write(struct subscriptions *all, struct sw_buf *out,
+                                      size_t limit_bytes, size_t *work);
 /** subscriptions_are_whole() - true if the node has a complete, possibly older, copy of each. */
 bool subscriptions_are_whole(const struct subscriptions *all);
 

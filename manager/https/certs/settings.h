@@ -17,8 +17,8 @@
  *
  * Return: 0; SW_E_INVALID, and @s is then partly changed.
  */
-int cert_settings_read(const struct view *v, const json_t *body, Swarm__V1__AcmeSettings *s,
-                       struct sw_err *err);
+[[nodiscard]] int cert_settings_read(const struct view *v, const json_t *body,
+                                     Swarm__V1__AcmeSettings *s, struct sw_err *err);
 /** cert_settings_json() - the same members except for EABKey. @s may be NULL. Release the result with
  * json_decref(). */
 json_t *cert_settings_json(const Swarm__V1__AcmeSettings *s);
@@ -34,11 +34,11 @@ bool cert_uses_acme(const Swarm__V1__AcmeSettings *s, const char *name);
  * needed. @s may be NULL. */
 const char *cert_dns_secret(const Swarm__V1__AcmeSettings *s);
 /** cert_check_secret_removal() - Return: 0; SW_E_PRECONDITION if @o is that secret and HTTPS is on. */
-int cert_check_secret_removal(const struct view *v, const struct view_object *o,
-                              struct sw_err *err);
+[[nodiscard]] int cert_check_secret_removal(const struct view *v, const struct view_object *o,
+                                            struct sw_err *err);
 /** cert_dns_token() - set @out to that token, or to "" if none is needed; release it with sw_free().
  * Return: 0; SW_E_INVALID if the secret is missing or holds no token. */
-int cert_dns_token(const struct view *v, const Swarm__V1__AcmeSettings *s, char **out,
-                   struct sw_err *err);
+[[nodiscard]] int cert_dns_token(const struct view *v, const Swarm__V1__AcmeSettings *s, char **out,
+                                 struct sw_err *err);
 
 #endif

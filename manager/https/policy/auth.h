@@ -16,8 +16,8 @@
  * Return: 0; SW_E_INVALID, with the number but never the text of a line.
  * @route may then have some of the users.
  */
-int route_auth_parse(const uint8_t *data, size_t len, Swarm__V1__HttpsRoute *route,
-                     struct sw_err *err);
+[[nodiscard]] int route_auth_parse(const uint8_t *data, size_t len, Swarm__V1__HttpsRoute *route,
+                                   struct sw_err *err);
 
 /** route_auth_secret() - the secret that @name means in @spec, borrowed, or NULL. If @spec belongs to a
  * stack, that stack's secret takes precedence. */
@@ -25,7 +25,8 @@ const struct view_object *route_auth_secret(const struct view *v,
                                             const Swarm__V1__ServiceSpec *spec, const char *name);
 /** route_auth_read() - route_auth_parse() for the newest content of that secret, and set auth_salt.
  * Return: its result; SW_E_NOT_FOUND. */
-int route_auth_read(const struct view *v, const Swarm__V1__ServiceSpec *spec, const char *name,
-                    Swarm__V1__HttpsRoute *route, struct sw_err *err);
+[[nodiscard]] int route_auth_read(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                  const char *name, Swarm__V1__HttpsRoute *route,
+                                  struct sw_err *err);
 
 #endif

@@ -39,8 +39,8 @@ void route_labels_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec,
                           const Swarm__V1__ServiceSpec *was);
 /** route_labels_check_removal() - refuse to remove @secret while HTTPS is enabled and a route uses it.
  * Return: 0; SW_E_PRECONDITION. */
-int route_labels_check_removal(const struct view *v, const struct view_object *secret,
-                               struct sw_err *err);
+[[nodiscard]] int route_labels_check_removal(const struct view *v, const struct view_object *secret,
+                                             struct sw_err *err);
 /** route_labels_warn() - append the warnings for such a request, other than those about the syntax and
  * the place of a label, which common/rules/settings gives. With @secrets_change, the secret of a route is not read. */
 void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,

@@ -16,7 +16,7 @@ Swarm__V1__ServiceSpec *proxy_service_spec(const Swarm__V1__HttpsSettings *setti
 bool proxy_service_has_room(const Swarm__V1__ServiceSpec *spec, size_t n_backends);
 /** proxy_service_protect() - refuse a user's change of @s if it is the built-in service.
  * Return: 0; SW_E_INVALID. */
-int proxy_service_protect(const Swarm__V1__Service *s, struct sw_err *err);
+[[nodiscard]] int proxy_service_protect(const Swarm__V1__Service *s, struct sw_err *err);
 
 struct proxy_condition {
     size_t live;       /* tasks that have not ended */

@@ -8,6 +8,6 @@
 
 /** traefik_check() - compare the routes of @spec with its service and container labels.
  * Return: 0; SW_E_INVALID. */
-int traefik_check(const Swarm__V1__ServiceSpec *spec, struct sw_err *err);
+[[nodiscard]] int traefik_check(const Swarm__V1__ServiceSpec *spec, struct sw_err *err);
 
 #endif

@@ -9,14 +9,15 @@
 #include "manager/service/address/address.h"
 
 /** address_find() - look up the record. @out is borrowed. */
-int address_find(const struct view *v, const char *address, const Swarm__V1__Resource **out,
-                 struct sw_err *err);
+[[nodiscard]] int address_find(const struct view *v, const char *address,
+                               const Swarm__V1__Resource **out, struct sw_err *err);
 /** address_add() - @settings (borrowed) has only the constraints, the hook and the interface. */
-int address_add(const struct view *v, const char *address,
-                const Swarm__V1__FloatingAddress *settings, int64_t now_ns, struct txn *x,
-                struct sw_err *err);
+[[nodiscard]] int address_add(const struct view *v, const char *address,
+                              const Swarm__V1__FloatingAddress *settings, int64_t now_ns,
+                              struct txn *x, struct sw_err *err);
 /** address_move() - make @node the holder. If it is already, it announces the address or runs the hook again. */
-int address_move(const struct view *v, const char *address, const struct view_node *node,
-                 int64_t now_ns, struct txn *x, struct sw_err *err);
+[[nodiscard]] int address_move(const struct view *v, const char *address,
+                               const struct view_node *node, int64_t now_ns, struct txn *x,
+                               struct sw_err *err);
 
 #endif

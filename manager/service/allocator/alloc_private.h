@@ -151,7 +151,7 @@ uint32_t alloc_room(const struct net *n); /* free addresses in all subnets */
  * static VIPs and their half of the subnet. */
 uint32_t alloc_next_free(const struct allocator *a, struct net *n);
 /** alloc_add_pools() - create the pools of the subnets that have none yet. Return: 0 or -ENOMEM. */
-int alloc_add_pools(struct net *n, const Swarm__V1__Network *network);
+[[nodiscard]] int alloc_add_pools(struct net *n, const Swarm__V1__Network *network);
 void alloc_net_free(struct net *n);
 /** alloc_will_grow() - true if @network can be expected to get another subnet when it is full. */
 bool alloc_will_grow(const struct alloc_step *s, uint64_t network);

@@ -12,10 +12,11 @@
 /** free_subnet_first() - the first subnet of a new network: the lowest free one of the cluster's
  * subnet size. Subnets that @x gives out count as used.
  * Return: 0; FREE_SUBNET_NONE. */
-int free_subnet_first(const struct view *v, const struct txn *x, struct subnet *out);
+[[nodiscard]] int free_subnet_first(const struct view *v, const struct txn *x, struct subnet *out);
 /** free_subnet_more() - a further subnet for the ingress network: the highest free one with the
  * prefix length @len. It is smaller if none is free, or if it would take more than a quarter of the
  * pool. Return: as above. */
-int free_subnet_more(const struct view *v, const struct txn *x, uint32_t len, struct subnet *out);
+[[nodiscard]] int free_subnet_more(const struct view *v, const struct txn *x, uint32_t len,
+                                   struct subnet *out);
 
 #endif

@@ -21,10 +21,10 @@
  * Return: 0; SW_E_INVALID if @subnet is malformed or in use; SW_E_PRECONDITION if a limit is
  * reached. @x is unchanged after a failure.
  */
-int ingress_enlarge(const struct view *v, struct txn *x, const struct view_object *o,
-                    const char *subnet, struct sw_err *err);
+[[nodiscard]] int ingress_enlarge(const struct view *v, struct txn *x, const struct view_object *o,
+                                  const char *subnet, struct sw_err *err);
 /** ingress_check_growth() - what ingress_enlarge() would return for "", without a change. */
-int ingress_check_growth(const struct view *v, const struct txn *x, const struct view_object *o,
-                         struct sw_err *err);
+[[nodiscard]] int ingress_check_growth(const struct view *v, const struct txn *x,
+                                       const struct view_object *o, struct sw_err *err);
 
 #endif

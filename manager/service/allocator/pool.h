@@ -39,7 +39,7 @@ struct pool {
 };
 
 /** pool_init() - all free but the network's own and the broadcast address. 0 or -ENOMEM. */
-int pool_init(struct pool *p, struct subnet net, struct subnet range);
+[[nodiscard]] int pool_init(struct pool *p, struct subnet net, struct subnet range);
 void pool_fini(struct pool *p);
 bool pool_taken(const struct pool *p, uint32_t addr); /* true outside of the subnet */
 void pool_take(struct pool *p, uint32_t addr);        /* twice is once */

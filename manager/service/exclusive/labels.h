@@ -26,8 +26,8 @@ bool exclusive_amend(const struct view *v, const struct view_service *s, struct 
 /** exclusive_check_order() - refuse start-first in the named @spec if it gives a mount a second writer,
  * unless the label swarm.exclusive is set. @was: the specification that @spec replaces, or NULL. If it has
  * that order too, a change that replaces no task is accepted. Return: 0; SW_E_INVALID. */
-int exclusive_check_order(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                          const Swarm__V1__ServiceSpec *was, struct sw_err *err);
+[[nodiscard]] int exclusive_check_order(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                        const Swarm__V1__ServiceSpec *was, struct sw_err *err);
 
 /** exclusive_warn() - add the warnings for the valid @spec to @out. */
 void exclusive_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_strs *out);

@@ -34,7 +34,7 @@ void removal_order_free(struct removal_order *o);
 void removal_order_add(struct removal_order *o, struct removal_candidate c);
 /** removal_order_rank() - rank one candidate at one level, by the labels of the nodes in @v.
  * Return: 1 if one was left; 0 if not. */
-int removal_order_rank(struct removal_order *o, const struct view *v);
+[[nodiscard]] int removal_order_rank(struct removal_order *o, const struct view *v);
 /** removal_order_next() - take out the slot to give up next. Return: false if none is left. */
 bool removal_order_next(struct removal_order *o, uint64_t *slot);
 

@@ -34,7 +34,8 @@ struct constraint_set {
  * Return: 0; SW_E_INVALID "constraint expected one operator from ==, !=", "key 'x' is invalid",
  * "value 'x' is invalid".
  */
-int constraint_parse(char *const *exprs, size_t n, struct constraint_set *out, struct sw_err *err);
+[[nodiscard]] int constraint_parse(char *const *exprs, size_t n, struct constraint_set *out,
+                                   struct sw_err *err);
 void constraint_fini(struct constraint_set *s); /* may be called twice */
 /** constraint_match() - does @node satisfy all of them? The empty set fits every node. */
 bool constraint_match(const struct constraint_set *s, const Swarm__V1__Node *node);

@@ -59,7 +59,8 @@ struct inspect_member {
 /** inspect_group() - check that the node with the key @node can take a task of each of the @n
  * @members (borrowed) together.
  * Return: 0; SW_E_PRECONDITION, naming a service and the reason. */
-int inspect_group(struct scheduler *s, const struct view *v, const struct inspect_member *members,
-                  size_t n, uint64_t node, struct sw_err *err);
+[[nodiscard]] int inspect_group(struct scheduler *s, const struct view *v,
+                                const struct inspect_member *members, size_t n, uint64_t node,
+                                struct sw_err *err);
 
 #endif

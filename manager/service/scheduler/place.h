@@ -49,7 +49,7 @@ void place_free(struct place *p);
 #define PLACE_NONE 1
 /** place_choose() - find the best node.
  * Return: 0, and @out is set; PLACE_NONE if no node fits. */
-int place_choose(struct place *p, struct candidate *out);
+[[nodiscard]] int place_choose(struct place *p, struct candidate *out);
 /** place_charged() - @node, which was just chosen, has one task more. */
 void place_charged(struct place *p, uint32_t node);
 /** place_best() - Return: the index of the best node for one task of f->spec; NODES_NONE if none fits. */

@@ -34,11 +34,11 @@ struct cons_job;
 /* ---- life cycle ------------------------------------------------------------------------------ */
 
 /** cons_compat_uv_init() - raft_uv_init() for c->own_disk; release it with raft_uv_close(). */
-int cons_compat_uv_init(struct consensus *c);
+[[nodiscard]] int cons_compat_uv_init(struct consensus *c);
 /** cons_compat_init() - raft_init(). After success, cons_compat_close() must follow. */
-int cons_compat_init(struct consensus *c);
+[[nodiscard]] int cons_compat_init(struct consensus *c);
 /** cons_compat_start() - raft_start(). */
-int cons_compat_start(struct consensus *c);
+[[nodiscard]] int cons_compat_start(struct consensus *c);
 /** cons_compat_close() - raft_close(). @closed runs when the disk is closed and no job is left. */
 void cons_compat_close(struct consensus *c, raft_close_cb closed);
 /** cons_compat_queue_job() - see cons_job_start(). Return: false if memory ran out. */
@@ -49,16 +49,18 @@ bool cons_compat_queue_job(struct consensus *c, struct cons_job *job);
  * @req is borrowed until @cb has run, which happens only if the call returns 0. The memory of @bufs
  * is from raft_malloc(), and is owned by the callee after success. */
 
-int cons_compat_apply(struct consensus *c, struct raft_apply *req, const struct raft_buffer bufs[],
-                      unsigned n, raft_apply_cb cb);
-int cons_compat_barrier(struct consensus *c, struct raft_barrier *req, raft_barrier_cb cb);
-int cons_compat_add(struct consensus *c, struct raft_change *req, raft_id id, const char *address,
-                    raft_change_cb cb);
-int cons_compat_assign(struct consensus *c, struct raft_change *req, raft_id id, int role,
-                       raft_change_cb cb);
-int cons_compat_remove(struct consensus *c, struct raft_change *req, raft_id id, raft_change_cb cb);
-int cons_compat_transfer(struct consensus *c, struct raft_transfer *req, raft_id id,
-                         raft_transfer_cb cb);
+[[nodiscard]] int cons_compat_apply(struct consensus *c, struct raft_apply *req,
+                                    const struct raft_buffer bufs[], unsigned n, raft_apply_cb cb);
+[[nodiscard]] int cons_compat_barrier(struct consensus *c, struct raft_barrier *req,
+                                      raft_barrier_cb cb);
+[[nodiscard]] int cons_compat_add(struct consensus *c, struct raft_change *req, raft_id id,
+                                  const char *address, raft_change_cb cb);
+[[nodiscard]] int cons_compat_assign(struct consensus *c, struct raft_change *req, raft_id id,
+                                     int role, raft_change_cb cb);
+[[nodiscard]] int cons_compat_remove(struct consensus *c, struct raft_change *req, raft_id id,
+                                     raft_change_cb cb);
+[[nodiscard]] int cons_compat_transfer(struct consensus *c, struct raft_transfer *req, raft_id id,
+                                       raft_transfer_cb cb);
 
 /* ---- applying (backlog.c) -------------------------------------------------------------------- */
 

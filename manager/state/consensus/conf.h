@@ -34,14 +34,15 @@ void cons_history_init(struct cons_history *h);
 void cons_history_fini(struct cons_history *h);
 
 /** cons_history_reset() - from a snapshot: only this one, committed. Return: 0, -ENOMEM. */
-int cons_history_reset(struct cons_history *h, uint64_t index, const struct raft_configuration *c);
+[[nodiscard]] int cons_history_reset(struct cons_history *h, uint64_t index,
+                                     const struct raft_configuration *c);
 /** cons_history_replace() - the same while running: members the new one lacks were removed. */
-int cons_history_replace(struct cons_history *h, uint64_t index,
-                         const struct raft_configuration *c);
+[[nodiscard]] int cons_history_replace(struct cons_history *h, uint64_t index,
+                                       const struct raft_configuration *c);
 /** cons_history_push() - an entry of type RAFT_CHANGE entered the log at @index.
  * Return: 0; SW_E_CORRUPT; -ENOMEM. */
-int cons_history_push(struct cons_history *h, uint64_t index, const void *data, size_t len,
-                      struct sw_err *err);
+[[nodiscard]] int cons_history_push(struct cons_history *h, uint64_t index, const void *data,
+                                    size_t len, struct sw_err *err);
 /** cons_history_truncate() - entries from @index on left the log. Return: was one among them? */
 bool cons_history_truncate(struct cons_history *h, uint64_t index);
 /** cons_history_commit() - all up to @index is committed. Return: did the committed one change? */
@@ -51,15 +52,16 @@ const struct cons_conf *cons_history_last(const struct cons_history *h);
 
 bool cons_history_is_removed(const struct cons_history *h, uint64_t member);
 /** cons_history_add_removed() - Return: 0, -ENOMEM; known ones are not added again. */
-int cons_history_add_removed(struct cons_history *h, uint64_t member);
+[[nodiscard]] int cons_history_add_removed(struct cons_history *h, uint64_t member);
 
 /** cons_conf_decode() - libraft's encoding, checked: nothing of it is trusted.
  * @out: set on success only; release with raft_configuration_close()
  * Return: 0; SW_E_CORRUPT; -ENOMEM. */
-int cons_conf_decode(const void *data, size_t len, struct raft_configuration *out,
-                     struct sw_err *err);
+[[nodiscard]] int cons_conf_decode(const void *data, size_t len, struct raft_configuration *out,
+                                   struct sw_err *err);
 /** cons_conf_copy() - Return: 0, -ENOMEM; @out is empty on failure. */
-int cons_conf_copy(const struct raft_configuration *c, struct raft_configuration *out);
+[[nodiscard]] int cons_conf_copy(const struct raft_configuration *c,
+                                 struct raft_configuration *out);
 /** cons_conf_find() - index of @member, c->n when absent. */
 unsigned cons_conf_find(const struct raft_configuration *c, uint64_t member);
 unsigned cons_conf_voters(const struct raft_configuration *c);

@@ -176,8 +176,8 @@ void consensus_abstain(struct consensus *c, bool abstains);
  * Return: 0; SW_E_PROTOCOL malformed, close the connection; SW_E_PERMISSION @from is a removed
  * member (it is told so), close the connection.
  */
-int consensus_deliver(struct consensus *c, uint64_t from, const uint8_t *data, size_t len,
-                      struct sw_err *err);
+[[nodiscard]] int consensus_deliver(struct consensus *c, uint64_t from, const uint8_t *data,
+                                    size_t len, struct sw_err *err);
 
 /** consensus_is_bulk() - part of a snapshot: a message of send() that may give way to others and
  * need not keep its order with them. */
@@ -253,7 +253,8 @@ struct consensus_options {
  * Return: 0; SW_E_CONFLICT when @dir already holds a member; SW_E_UNAVAILABLE when another process
  * has it open; negative errno.
  */
-int consensus_bootstrap(const char *dir, uint64_t member, const char *address, struct sw_err *err);
+[[nodiscard]] int consensus_bootstrap(const char *dir, uint64_t member, const char *address,
+                                      struct sw_err *err);
 
 /**
  * consensus_recover() - after the loss of the majority: make @member, whose directory this is, the
@@ -262,7 +263,8 @@ int consensus_bootstrap(const char *dir, uint64_t member, const char *address, s
  * Return: 0; SW_E_NOT_FOUND when @dir holds no member; SW_E_UNAVAILABLE when another process has it
  * open; SW_E_CORRUPT; negative errno.
  */
-int consensus_recover(const char *dir, uint64_t member, const char *address, struct sw_err *err);
+[[nodiscard]] int consensus_recover(const char *dir, uint64_t member, const char *address,
+                                    struct sw_err *err);
 
 /**
  * consensus_seed() - like consensus_bootstrap(), for a cluster that starts with existing state, as
@@ -270,7 +272,8 @@ int consensus_recover(const char *dir, uint64_t member, const char *address, str
  * @o:     only dir, member, address, seal and fsm.snapshot(), which supplies the state, are used
  * @index: the index of that snapshot, above 0; the log continues after it
  */
-int consensus_seed(const struct consensus_options *o, uint64_t index, struct sw_err *err);
+[[nodiscard]] int consensus_seed(const struct consensus_options *o, uint64_t index,
+                                 struct sw_err *err);
 
 /**
  * consensus_open() - start this member. Blocking: loads snapshot and log; fsm.restore() is called
@@ -285,7 +288,8 @@ int consensus_seed(const struct consensus_options *o, uint64_t index, struct sw_
  * be removed and join anew; SW_E_UNSUPPORTED when the file system lacks what the log needs;
  * SW_E_EXHAUSTED when the disk is full; negative errno.
  */
-int consensus_open(struct consensus **out, const struct consensus_options *o, struct sw_err *err);
+[[nodiscard]] int consensus_open(struct consensus **out, const struct consensus_options *o,
+                                 struct sw_err *err);
 
 /**
  * consensus_start() - like consensus_open(), but read and decode on a worker thread.
@@ -295,9 +299,9 @@ int consensus_open(struct consensus **out, const struct consensus_options *o, st
  *
  * Return: 0; an error of consensus_open(), and @done is not called.
  */
-int consensus_start(struct consensus **out, const struct consensus_options *o,
-                    void (*done)(void *arg, const struct sw_err *err), void *arg,
-                    struct sw_err *err);
+[[nodiscard]] int consensus_start(struct consensus **out, const struct consensus_options *o,
+                                  void (*done)(void *arg, const struct sw_err *err), void *arg,
+                                  struct sw_err *err);
 
 /**
  * consensus_close() - stop, complete everything pending with SW_E_CANCELED, free.
@@ -327,8 +331,8 @@ typedef void consensus_done_cb(void *arg, int status, uint64_t index, int result
  * empty or longer than CONSENSUS_ENTRY_MAX; SW_E_UNAVAILABLE too much queued; SW_E_EXHAUSTED the
  * disk is nearly full; -ENOMEM.
  */
-int consensus_propose(struct consensus *c, const void *data, size_t len, consensus_done_cb *done,
-                      void *arg, struct sw_err *err);
+[[nodiscard]] int consensus_propose(struct consensus *c, const void *data, size_t len,
+                                    consensus_done_cb *done, void *arg, struct sw_err *err);
 
 /**
  * consensus_barrier() - done(0) when this member still leads and has applied everything that was
@@ -337,7 +341,8 @@ int consensus_propose(struct consensus *c, const void *data, size_t len, consens
  *
  * Return: 0, @done will be called (@result is 0); SW_E_NO_LEADER; -ENOMEM.
  */
-int consensus_barrier(struct consensus *c, consensus_done_cb *done, void *arg, struct sw_err *err);
+[[nodiscard]] int consensus_barrier(struct consensus *c, consensus_done_cb *done, void *arg,
+                                    struct sw_err *err);
 
 #define CONSENSUS_READ_NOW 1
 /**
@@ -352,8 +357,8 @@ int consensus_barrier(struct consensus *c, consensus_done_cb *done, void *arg, s
  * Return: 0, @done will be called; CONSENSUS_READ_NOW if this member is the only voter and may read
  * at once, @done will not be called; SW_E_NO_LEADER; SW_E_UNAVAILABLE if stopped.
  */
-int consensus_read_barrier(struct consensus *c, consensus_done_cb *done, void *arg,
-                           struct sw_err *err);
+[[nodiscard]] int consensus_read_barrier(struct consensus *c, consensus_done_cb *done, void *arg,
+                                         struct sw_err *err);
 
 /** consensus_note_deleted() - the entry that is being applied deletes @bytes of the state. They count towards the
  * next snapshot, which frees the entries that have written them. */
@@ -369,8 +374,8 @@ bool consensus_is_taking_snapshot(const struct consensus *c);
  * Return: 0, @done will be called; SW_E_PRECONDITION if no entry has been applied yet;
  * SW_E_UNAVAILABLE if stopped; -ENOMEM.
  */
-int consensus_snapshot_now(struct consensus *c, consensus_done_cb *done, void *arg,
-                           struct sw_err *err);
+[[nodiscard]] int consensus_snapshot_now(struct consensus *c, consensus_done_cb *done, void *arg,
+                                         struct sw_err *err);
 
 /**
  * consensus_set_snapshots() - from now on: @entries behind the last snapshot trigger one, @trailing
@@ -389,8 +394,8 @@ void consensus_set_snapshots(struct consensus *c, unsigned entries, unsigned tra
  * Return: 0, @done will be called (@result is 0); SW_E_NO_LEADER; SW_E_CONFLICT another change is
  * under way, or id or address in use; SW_E_FORBIDDEN the id was removed before; SW_E_INVALID.
  */
-int consensus_member_add(struct consensus *c, uint64_t member, const char *address,
-                         consensus_done_cb *done, void *arg, struct sw_err *err);
+[[nodiscard]] int consensus_member_add(struct consensus *c, uint64_t member, const char *address,
+                                       consensus_done_cb *done, void *arg, struct sw_err *err);
 
 /**
  * consensus_member_promote() - make a non-voter a voter once it has caught up.
@@ -398,8 +403,8 @@ int consensus_member_add(struct consensus *c, uint64_t member, const char *addre
  * Return: 0, @done will be called, SW_E_DEADLINE there: did not catch up in time; SW_E_NO_LEADER;
  * SW_E_CONFLICT another change is under way; SW_E_NOT_FOUND; SW_E_NOT_MODIFIED is a voter.
  */
-int consensus_member_promote(struct consensus *c, uint64_t member, consensus_done_cb *done,
-                             void *arg, struct sw_err *err);
+[[nodiscard]] int consensus_member_promote(struct consensus *c, uint64_t member,
+                                           consensus_done_cb *done, void *arg, struct sw_err *err);
 
 /**
  * consensus_member_remove() - remove @member; done(0) when committed. It is told by on_removed and
@@ -410,8 +415,8 @@ int consensus_member_promote(struct consensus *c, uint64_t member, consensus_don
  * next leader remove it), is the last voter, or the remaining voters that are reachable would not
  * be a majority of the remaining voters.
  */
-int consensus_member_remove(struct consensus *c, uint64_t member, consensus_done_cb *done,
-                            void *arg, struct sw_err *err);
+[[nodiscard]] int consensus_member_remove(struct consensus *c, uint64_t member,
+                                          consensus_done_cb *done, void *arg, struct sw_err *err);
 
 /**
  * consensus_moved() - @member is found at @address from now on. Members say so themselves whenever
@@ -428,8 +433,8 @@ void consensus_moved(struct consensus *c, uint64_t member, const char *address);
  * Return: 0, @done will be called; SW_E_NO_LEADER; SW_E_CONFLICT already transferring;
  * SW_E_NOT_FOUND no such voter; SW_E_PRECONDITION no other voter.
  */
-int consensus_transfer(struct consensus *c, uint64_t member, consensus_done_cb *done, void *arg,
-                       struct sw_err *err);
+[[nodiscard]] int consensus_transfer(struct consensus *c, uint64_t member, consensus_done_cb *done,
+                                     void *arg, struct sw_err *err);
 
 /* ---- status ------------------------------------------------------------------------------ */
 

@@ -211,15 +211,16 @@ struct consensus {
 /* consensus.c */
 /** cons_open() - consensus_open() upon a given disk half. @disk: NULL for libraft's own; its io is
  * borrowed until closed. */
-int cons_open(struct consensus **out, const struct consensus_options *o,
-              const struct cons_disk *disk, struct sw_err *err);
+[[nodiscard]] int cons_open(struct consensus **out, const struct consensus_options *o,
+                            const struct cons_disk *disk, struct sw_err *err);
 /** cons_start() - the same for consensus_start(). */
-int cons_start(struct consensus **out, const struct consensus_options *o,
-               const struct cons_disk *disk, void (*done)(void *arg, const struct sw_err *err),
-               void *arg, struct sw_err *err);
+[[nodiscard]] int cons_start(struct consensus **out, const struct consensus_options *o,
+                             const struct cons_disk *disk,
+                             void (*done)(void *arg, const struct sw_err *err), void *arg,
+                             struct sw_err *err);
 /** cons_create() - everything but the start. @out is also set on failure, for cons_give_up(). */
-int cons_create(struct consensus **out, const struct consensus_options *o,
-                const struct cons_disk *disk, struct sw_err *err);
+[[nodiscard]] int cons_create(struct consensus **out, const struct consensus_options *o,
+                              const struct cons_disk *disk, struct sw_err *err);
 /** cons_give_up() - what was created is of no use; frees itself when the loop runs. NULL is legal.
  */
 void cons_give_up(struct consensus *c);
@@ -246,12 +247,12 @@ void cons_restore_configuration(struct consensus *c);
 /** cons_seal() - encrypt @len bytes with consensus_options.seal, or copy them if there is none.
  * @out needs room for its overhead too. @ad: the associated data. Return: 0, or the error of the
  * seal. */
-int cons_seal(const struct consensus *c, const uint64_t ad[3], const void *in, size_t len,
-              uint8_t *out, size_t *out_len, struct sw_err *err);
+[[nodiscard]] int cons_seal(const struct consensus *c, const uint64_t ad[3], const void *in,
+                            size_t len, uint8_t *out, size_t *out_len, struct sw_err *err);
 /** cons_unseal() - the reverse; @out needs room for @len bytes. It fails if @ad is not the same.
  */
-int cons_unseal(const struct consensus *c, const uint64_t ad[3], const uint8_t *in, size_t len,
-                uint8_t *out, size_t *out_len, struct sw_err *err);
+[[nodiscard]] int cons_unseal(const struct consensus *c, const uint64_t ad[3], const uint8_t *in,
+                              size_t len, uint8_t *out, size_t *out_len, struct sw_err *err);
 void cons_fsm_init(struct consensus *c);
 
 /* propose.c */

@@ -38,7 +38,8 @@ struct cons_dir {
  * Return: 0; SW_E_UNAVAILABLE locked by another process; SW_E_CONFLICT belongs to another member;
  * SW_E_UNSUPPORTED file system; negative errno. cons_dir_close() is legal in any case.
  */
-int cons_dir_open(struct cons_dir *d, const char *path, uint64_t member, struct sw_err *err);
+[[nodiscard]] int cons_dir_open(struct cons_dir *d, const char *path, uint64_t member,
+                                struct sw_err *err);
 void cons_dir_init(struct cons_dir *d);
 void cons_dir_close(struct cons_dir *d);
 /** cons_dir_is_used() - does libraft's part hold anything? */
@@ -46,7 +47,7 @@ bool cons_dir_is_used(const char *path);
 
 /** cons_dir_reserve() - have @bytes set aside. Return: 0; SW_E_EXHAUSTED: nothing is, so that the
  * log can use what is left; negative errno. */
-int cons_dir_reserve(struct cons_dir *d, size_t bytes, struct sw_err *err);
+[[nodiscard]] int cons_dir_reserve(struct cons_dir *d, size_t bytes, struct sw_err *err);
 /** cons_dir_release_reserve() - the disk is full: give it back. */
 void cons_dir_release_reserve(struct cons_dir *d);
 
@@ -65,12 +66,13 @@ void cons_dir_mark(struct cons_dir *d, uint64_t index, uint64_t term);
 void cons_dir_mark_applied(struct cons_dir *d, uint64_t index);
 /** cons_dir_mark_lower() - the log is about to be cut to @index; durable before it returns.
  * Return: 0, negative errno. */
-int cons_dir_mark_lower(struct cons_dir *d, uint64_t index, struct sw_err *err);
+[[nodiscard]] int cons_dir_mark_lower(struct cons_dir *d, uint64_t index, struct sw_err *err);
 
 /** cons_dir_fs_verdict() - G7: may a log live on a file system of this statfs(2) f_type?
  * Return: 0; SW_E_UNSUPPORTED. */
-int cons_dir_fs_verdict(long f_type, const char *path, struct sw_err *err);
+[[nodiscard]] int cons_dir_fs_verdict(long f_type, const char *path, struct sw_err *err);
 /** cons_dir_explain() - G7: what libraft's message at start means. Return: err->code. */
-int cons_dir_explain(int raft_code, const char *errmsg, const char *path, struct sw_err *err);
+[[nodiscard]] int cons_dir_explain(int raft_code, const char *errmsg, const char *path,
+                                   struct sw_err *err);
 
 #endif

@@ -34,7 +34,8 @@ size_t cons_entry_size(size_t len, bool pad);
 void cons_entry_write_header(uint8_t *p, size_t size, uint64_t index, uint64_t chain, size_t len);
 
 /** cons_entry_decode() - Return: 0; SW_E_CORRUPT. */
-int cons_entry_decode(const void *p, size_t size, struct cons_entry *out, struct sw_err *err);
+[[nodiscard]] int cons_entry_decode(const void *p, size_t size, struct cons_entry *out,
+                                    struct sw_err *err);
 
 /** cons_chain_next() - the chain value of the entry at @index behind @prev. */
 uint64_t cons_chain_next(uint64_t prev, uint64_t index, const void *data, size_t len);

@@ -34,7 +34,7 @@ bool cons_load_start(struct consensus *c);
 /** cons_load_take() - get what is on the disk, reading it now unless the job has done so.
  * @out: returned on success; release with cons_stored_fini()
  * Return: a libraft result. */
-int cons_load_take(struct consensus *c, struct cons_stored *out);
+[[nodiscard]] int cons_load_take(struct consensus *c, struct cons_stored *out);
 /** cons_stored_fini() - legal on a zeroed struct and twice. */
 void cons_stored_fini(struct cons_stored *s);
 

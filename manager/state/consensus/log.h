@@ -28,7 +28,7 @@ struct cons_log {
 void cons_log_init(struct cons_log *l);
 void cons_log_fini(struct cons_log *l);
 /** cons_log_push() - a command with @chain is at @index. Return: 0, -ENOMEM. */
-int cons_log_push(struct cons_log *l, uint64_t index, uint64_t chain);
+[[nodiscard]] int cons_log_push(struct cons_log *l, uint64_t index, uint64_t chain);
 /** cons_log_truncate() - entries from @index on are gone. */
 void cons_log_truncate(struct cons_log *l, uint64_t index);
 /** cons_log_applied() - commands up to @index are applied, the last with @chain. */

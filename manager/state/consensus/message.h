@@ -69,7 +69,8 @@ struct cons_frame {
 
 /** cons_frame_decode() - @out: release with cons_frame_fini(). Return: 0; SW_E_PROTOCOL; -ENOMEM.
  */
-int cons_frame_decode(const uint8_t *data, size_t len, struct cons_frame *out, struct sw_err *err);
+[[nodiscard]] int cons_frame_decode(const uint8_t *data, size_t len, struct cons_frame *out,
+                                    struct sw_err *err);
 void cons_frame_fini(struct cons_frame *f);
 /** cons_message_fini() - free what a message owns that libraft did not take. */
 void cons_message_fini(struct raft_message *m);
@@ -83,16 +84,18 @@ void cons_message_fini(struct raft_message *m);
  *
  * Return: 0, -ENOMEM.
  */
-int cons_encode_message(const struct raft_message *m, unsigned first, unsigned n,
-                        const char *address, uint8_t **out, size_t *len);
+[[nodiscard]] int cons_encode_message(const struct raft_message *m, unsigned first, unsigned n,
+                                      const char *address, uint8_t **out, size_t *len);
 /** cons_encode_disk_full() - encode a reply with the flag that this member's disk is nearly full. */
-int cons_encode_disk_full(const struct raft_message *m, const char *address, uint8_t **out,
-                          size_t *len);
-int cons_encode_chunk(const struct cons_chunk *c, const char *address, uint8_t **out, size_t *len);
-int cons_encode_ack(const struct cons_ack *a, uint8_t **out, size_t *len);
-int cons_encode_position(const struct cons_position *p, uint8_t **out, size_t *len);
-int cons_encode_removed(uint64_t member, uint8_t **out, size_t *len);
-int cons_encode_leader(uint64_t member, const char *address, uint8_t **out, size_t *len);
+[[nodiscard]] int cons_encode_disk_full(const struct raft_message *m, const char *address,
+                                        uint8_t **out, size_t *len);
+[[nodiscard]] int cons_encode_chunk(const struct cons_chunk *c, const char *address, uint8_t **out,
+                                    size_t *len);
+[[nodiscard]] int cons_encode_ack(const struct cons_ack *a, uint8_t **out, size_t *len);
+[[nodiscard]] int cons_encode_position(const struct cons_position *p, uint8_t **out, size_t *len);
+[[nodiscard]] int cons_encode_removed(uint64_t member, uint8_t **out, size_t *len);
+[[nodiscard]] int cons_encode_leader(uint64_t member, const char *address, uint8_t **out,
+                                     size_t *len);
 
 /** cons_piece_entries() - how many entries from @first on make up the next piece; at least 1. */
 unsigned cons_piece_entries(const struct raft_append_entries *a, unsigned first, size_t bytes);

@@ -90,8 +90,8 @@ const char *cons_out_address(struct consensus *c, uint64_t member);
 /** cons_out_wire() - hand bytes to the transport; @done's status as the transport's.
  * @bytes: owned. @peer's window is charged until then.
  * Return: 0; SW_E_UNAVAILABLE, @done will then not be called. */
-int cons_out_wire(struct consensus *c, struct cons_peer *peer, uint8_t *bytes, size_t len,
-                  consensus_sent_cb *done, void *arg);
+[[nodiscard]] int cons_out_wire(struct consensus *c, struct cons_peer *peer, uint8_t *bytes,
+                                size_t len, consensus_sent_cb *done, void *arg);
 /** cons_out_complete() - libraft's callback, if any, and free. */
 void cons_out_complete(struct cons_send *s, int status);
 

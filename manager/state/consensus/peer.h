@@ -48,7 +48,8 @@ struct raft_peers_options {
 };
 
 /** raft_peers_new() - @out: returned, raft_peers_free(). Return: 0, -ENOMEM. */
-int raft_peers_new(struct raft_peers **out, const struct raft_peers_options *o, struct sw_err *err);
+[[nodiscard]] int raft_peers_new(struct raft_peers **out, const struct raft_peers_options *o,
+                                 struct sw_err *err);
 /** raft_peers_free() - close all connections; after consensus was closed. NULL is legal. */
 void raft_peers_free(struct raft_peers *p);
 /** raft_peers_transport() - for consensus_options. */

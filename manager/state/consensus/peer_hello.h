@@ -13,7 +13,7 @@
 #define HELLO_BULK 'B'
 
 /** peer_hello_send() - Return: as sw_rpc_stream_send(). */
-int peer_hello_send(struct sw_rpc_stream *s, char kind, uint64_t from, uint64_t to);
+[[nodiscard]] int peer_hello_send(struct sw_rpc_stream *s, char kind, uint64_t from, uint64_t to);
 /** peer_hello_read() - Return: HELLO_MAIN or HELLO_BULK; 0 if @bytes are not a hello. */
 char peer_hello_read(const uint8_t *bytes, size_t len, uint64_t *from, uint64_t *to);
 
@@ -22,7 +22,7 @@ char peer_hello_read(const uint8_t *bytes, size_t len, uint64_t *from, uint64_t 
 /** peer_preface_send() - send the preface to @member, unless it already has the current edition.
  * *@told is the edition last sent on @s, and is updated.
  * Return: a negative error if it could not be sent; nothing else may then be sent on @s. */
-int peer_preface_send(struct sw_rpc_stream *s, const struct raft_peers_options *o, uint64_t member,
-                      uint64_t *told);
+[[nodiscard]] int peer_preface_send(struct sw_rpc_stream *s, const struct raft_peers_options *o,
+                                    uint64_t member, uint64_t *told);
 
 #endif

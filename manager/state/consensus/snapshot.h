@@ -55,7 +55,7 @@ void cons_snap_init(struct consensus *c);
 void cons_snap_applied(struct consensus *c, uint64_t index, size_t bytes);
 /** cons_snap_build() - complete and seal the snapshot that libraft has begun. @done is called when
  * it may be written, or has failed. Return: 0; RAFT_NOMEM, and @done is not called. */
-int cons_snap_build(struct consensus *c, cons_snap_cb *done, void *arg);
+[[nodiscard]] int cons_snap_build(struct consensus *c, cons_snap_cb *done, void *arg);
 /** cons_snap_tick() - retry a requested snapshot, or continue one that waits for the disk. */
 void cons_snap_tick(struct consensus *c);
 /** cons_snap_written() - a snapshot is on the disk. Do on a worker thread what would otherwise
@@ -73,8 +73,8 @@ void cons_snap_stored(struct consensus *c, uint64_t index);
 /** cons_snap_seal_now() - encode and encrypt the state machine as a snapshot at @index, without
  * going through libraft. Blocking. Release @out->base with raft_free().
  * Return: 0; -ENOMEM, or the error of the state machine or the seal. */
-int cons_snap_seal_now(struct consensus *c, uint64_t index, struct raft_buffer *out,
-                       struct sw_err *err);
+[[nodiscard]] int cons_snap_seal_now(struct consensus *c, uint64_t index, struct raft_buffer *out,
+                                     struct sw_err *err);
 /** cons_snap_cancel() - consensus is closing or has failed: complete everything that waits. */
 void cons_snap_cancel(struct consensus *c);
 

@@ -17,10 +17,10 @@ struct memfile { /* {0} is an empty file */
 
 /** memfile_open() - create an empty database, whose temporary files are in memory too. @out: returned also on failure, for sqlite3_close().
  * Any thread. Return: a SQLite result code. */
-int memfile_open(sqlite3 **out);
+[[nodiscard]] int memfile_open(sqlite3 **out);
 /** memfile_copy() - the file of @db, which must not be in a transaction. @out: returned, release
  * with memfile_fini(); any one thread may use it. Return: 0 or -ENOMEM. */
-int memfile_copy(sqlite3 *db, struct memfile *out);
+[[nodiscard]] int memfile_copy(sqlite3 *db, struct memfile *out);
 /** memfile_read() - copy @len bytes at @offset, which must lie within the file, to @out. */
 void memfile_read(const struct memfile *f, size_t offset, void *out, size_t len);
 void memfile_fini(struct memfile *f);

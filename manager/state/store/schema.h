@@ -19,15 +19,16 @@ struct statements {
     sqlite3_stmt *claim_vni, *release_vni;
 };
 
-int schema_create(sqlite3 *db, struct sw_err *err);
-int schema_check(sqlite3 *db, struct sw_err *err); /* is this a database of ours? */
-int schema_prepare(sqlite3 *db, struct statements *st, struct sw_err *err);
+[[nodiscard]] int schema_create(sqlite3 *db, struct sw_err *err);
+[[nodiscard]] int schema_check(sqlite3 *db, struct sw_err *err); /* is this a database of ours? */
+[[nodiscard]] int schema_prepare(sqlite3 *db, struct statements *st, struct sw_err *err);
 void schema_finalize(struct statements *st);
 
 /** schema_table() - the name of the table that holds objects of @kind. */
 const char *schema_table(enum view_kind kind);
 /** schema_select_objects() - a query for all objects of @kind in order of keys; see rows_decode().
  * @out: returned, release with sqlite3_finalize(). Return: 0; SW_E_INTERNAL. */
-int schema_select_objects(sqlite3 *db, enum view_kind kind, sqlite3_stmt **out, struct sw_err *err);
+[[nodiscard]] int schema_select_objects(sqlite3 *db, enum view_kind kind, sqlite3_stmt **out,
+                                        struct sw_err *err);
 
 #endif

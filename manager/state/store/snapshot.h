@@ -25,13 +25,14 @@ struct store_snapshot; /* opaque */
  *
  * Return: 0; SW_E_UNAVAILABLE while an entry is partly applied; -ENOMEM.
  */
-int store_snapshot_begin(struct store_snapshot **out, struct store *s, struct sw_err *err);
+[[nodiscard]] int store_snapshot_begin(struct store_snapshot **out, struct store *s,
+                                       struct sw_err *err);
 /** store_snapshot_step() - on the loop. Return: 1 if store_snapshot_work() must be called next; 0
  * when the snapshot is complete; SW_E_UNAVAILABLE if the store was restored meanwhile; -ENOMEM. */
-int store_snapshot_step(struct store_snapshot *snap, struct sw_err *err);
+[[nodiscard]] int store_snapshot_step(struct store_snapshot *snap, struct sw_err *err);
 /** store_snapshot_work() - on any thread; no other function may be called on @snap meanwhile.
  * Return: 0; -EFBIG above STORE_SNAPSHOT_MAX_MIB; -ENOMEM; SW_E_INTERNAL. */
-int store_snapshot_work(struct store_snapshot *snap, struct sw_err *err);
+[[nodiscard]] int store_snapshot_work(struct store_snapshot *snap, struct sw_err *err);
 /** store_snapshot_data() - the bytes of a complete snapshot, borrowed until store_snapshot_free().
  * The caller may overwrite them. Any thread. */
 uint8_t *store_snapshot_data(const struct store_snapshot *snap, size_t *len);

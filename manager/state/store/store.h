@@ -23,7 +23,7 @@ struct store; /* opaque */
  *
  * Return: 0; -ENOMEM; SW_E_INTERNAL when SQLite cannot start.
  */
-int store_new(struct store **out, struct view *view, struct sw_err *err);
+[[nodiscard]] int store_new(struct store **out, struct view *view, struct sw_err *err);
 void store_free(struct store *s);
 
 /**
@@ -35,8 +35,8 @@ void store_free(struct store *s);
  *
  * Return: 0; < 0 when this manager can no longer follow (memory, SQLite): the process must end.
  */
-int store_apply(struct store *s, uint64_t index, const void *data, size_t len,
-                struct sw_err *result, struct sw_err *err);
+[[nodiscard]] int store_apply(struct store *s, uint64_t index, const void *data, size_t len,
+                              struct sw_err *result, struct sw_err *err);
 
 /**
  * store_apply_step() - like store_apply(), with a bound on the work of one call
@@ -46,8 +46,8 @@ int store_apply(struct store *s, uint64_t index, const void *data, size_t len,
  *
  * Return: as store_apply(); STORE_AGAIN: call it again with the same entry before any other.
  */
-int store_apply_step(struct store *s, uint64_t index, const void *data, size_t len,
-                     struct sw_err *result, struct sw_err *err);
+[[nodiscard]] int store_apply_step(struct store *s, uint64_t index, const void *data, size_t len,
+                                   struct sw_err *result, struct sw_err *err);
 /** store_is_applying() - true between STORE_AGAIN and the end of that entry. */
 bool store_is_applying(const struct store *s);
 
@@ -59,23 +59,23 @@ bool store_is_applying(const struct store *s);
  * Return: 0; SW_E_CORRUPT or SW_E_PROTOCOL if the bytes are not a valid snapshot; -ENOMEM;
  * SW_E_INTERNAL.
  */
-int store_load(struct store **out, const void *data, size_t len, struct sw_err *err);
+[[nodiscard]] int store_load(struct store **out, const void *data, size_t len, struct sw_err *err);
 /** store_check() - check that store_load() would succeed, without keeping the tasks in memory. Any
  * thread. Return: as store_load(). */
-int store_check(const void *data, size_t len, struct sw_err *err);
+[[nodiscard]] int store_check(const void *data, size_t len, struct sw_err *err);
 /** store_swap() - exchange the state of @s with that of @loaded, which came from store_load(), in
  * constant time. The observers of the view of @s get on_reset. */
 void store_swap(struct store *s, struct store *loaded);
 /** store_restore() - store_load(), store_swap() and store_free(). On failure @s is unchanged. */
-int store_restore(struct store *s, const void *data, size_t len, struct sw_err *err);
+[[nodiscard]] int store_restore(struct store *s, const void *data, size_t len, struct sw_err *err);
 
 /** store_leap() - skip the next @gap indexes and object keys. Only for a store that will seed a new
  * Raft log. Return: 0; SW_E_INTERNAL. */
-int store_leap(struct store *s, uint64_t gap, struct sw_err *err);
+[[nodiscard]] int store_leap(struct store *s, uint64_t gap, struct sw_err *err);
 
 /** store_verify() - check that SQLite agrees with the view about all objects except tasks, and
  * about the addresses of tasks. Return: 0; SW_E_CORRUPT naming the first difference. Used by tests,
  * and after every entry when built with SWARM_STORE_VERIFY. */
-int store_verify(struct store *s, struct sw_err *err);
+[[nodiscard]] int store_verify(struct store *s, struct sw_err *err);
 
 #endif

@@ -26,7 +26,7 @@ void problem_monitor_set_unwritable(struct problem_monitor *m, int64_t since_ms,
 bool problem_monitor_recount(struct problem_monitor *m);
 /** problem_monitor_update() - do one slice of bringing the list up to date. Several readers may take
  * turns. Return: 0 if it is up to date; PROBLEMS_MORE if another slice is needed. */
-int problem_monitor_update(struct problem_monitor *m, int64_t now_ms);
+[[nodiscard]] int problem_monitor_update(struct problem_monitor *m, int64_t now_ms);
 /** problem_monitor_list() - the array that problems.h describes, borrowed until the next update. A new
  * result is a new array, so a reader that holds a reference can compare the pointers. */
 json_t *problem_monitor_list(const struct problem_monitor *m);

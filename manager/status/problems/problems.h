@@ -50,7 +50,7 @@ void problems_reset(struct problems *p);
  *
  * Return: 0; PROBLEMS_MORE if the round is not finished.
  */
-int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **out);
+[[nodiscard]] int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **out);
 /** problems_set_unwritable() - this manager has been unable to store changes since @since_ms, because of
  * @error, which is copied. 0 means that it can. */
 void problems_set_unwritable(struct problems *p, int64_t since_ms, const char *error);

@@ -48,6 +48,6 @@ json_t *changes_ids(const struct changes *c, uint64_t after);
 void changes_clear(struct changes *c);
 /** changes_restore() - add the entries of @saved (borrowed), a result of changes_json(), with new
  * numbers. Return: 0; SW_E_CORRUPT, and some may have been added. */
-int changes_restore(struct changes *c, const json_t *saved);
+[[nodiscard]] int changes_restore(struct changes *c, const json_t *saved);
 
 #endif

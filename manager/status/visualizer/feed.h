@@ -87,7 +87,7 @@ void feed_expire(struct feed *f);
 uint64_t feed_edition(const struct feed *f);
 /** feed_save() - append the history, the spans and the latest changes to @out.
  * Return: 0; FEED_BEHIND if the view has not caught up with a restored history yet; -ENOMEM. */
-int feed_save(struct feed *f, struct sw_buf *out);
+[[nodiscard]] int feed_save(struct feed *f, struct sw_buf *out);
 /**
  * feed_restore() - continue from @text of feed_save(); call it before the view is filled
  * @alive_ms: see history_decode()
@@ -99,7 +99,8 @@ int feed_save(struct feed *f, struct sw_buf *out);
  *
  * Return: 0; the errors of history_decode(), and the history is empty.
  */
-int feed_restore(struct feed *f, const struct sw_buf *text, int64_t alive_ms, struct sw_err *err);
+[[nodiscard]] int feed_restore(struct feed *f, const struct sw_buf *text, int64_t alive_ms,
+                               struct sw_err *err);
 
 /* The whole state as one JSON object, written over several turns of the loop. Each object has a
  * value that it had during that time. An object that changes meanwhile may appear twice; the
@@ -120,7 +121,7 @@ void feed_dump_fini(struct feed_dump *d);
 /** feed_dump_more() - append the next slice to @out. The text has no line breaks.
  * Return: 1 if there is more; 0 at the end; -ENOMEM; -ESTALE if the view was replaced or the moment
  * has been dropped from the history. */
-int feed_dump_more(const struct feed *f, struct feed_dump *d, struct sw_buf *out);
+[[nodiscard]] int feed_dump_more(const struct feed *f, struct feed_dump *d, struct sw_buf *out);
 
 /**
  * feed_change() - what changed since the last call or feed_forget()
@@ -128,7 +129,7 @@ int feed_dump_more(const struct feed *f, struct feed_dump *d, struct sw_buf *out
  *
  * Return: 0; -ENOMEM: what it would have told is lost, the whole state is due.
  */
-int feed_change(struct feed *f, char **out);
+[[nodiscard]] int feed_change(struct feed *f, char **out);
 /** feed_forget() - nobody listens, or all get the state: drop what was noted. */
 void feed_forget(struct feed *f);
 /** feed_overflowed() - too much changed to tell it one by one. Reset by feed_forget(). */

@@ -25,7 +25,7 @@ struct history {
 };
 
 /** history_encode() - append @h to @out. Return: 0; -ENOMEM. */
-int history_encode(const struct history *h, struct sw_buf *out);
+[[nodiscard]] int history_encode(const struct history *h, struct sw_buf *out);
 /**
  * history_decode() - fill @h, whose past, spans and changes must be empty, from @text
  * @alive_ms: the history was still complete at this time; 0 if unknown. @h->saved_ms is raised to
@@ -34,7 +34,7 @@ int history_encode(const struct history *h, struct sw_buf *out);
  * Return: 0; SW_E_CORRUPT, also for a history that ends after @now_ms. After an error the
  * past, spans and changes are partly filled.
  */
-int history_decode(struct history *h, const struct sw_buf *text, int64_t alive_ms, int64_t now_ms,
-                   struct sw_err *err);
+[[nodiscard]] int history_decode(struct history *h, const struct sw_buf *text, int64_t alive_ms,
+                                 int64_t now_ms, struct sw_err *err);
 
 #endif

@@ -68,6 +68,6 @@ bool past_is_time(int64_t ms);
 void past_save(const struct past *p, struct sw_buf *out);
 /** past_restore() - replace @p by @text from past_save().
  * Return: 0; SW_E_CORRUPT, and @p is partly filled. */
-int past_restore(struct past *p, const char *text);
+[[nodiscard]] int past_restore(struct past *p, const char *text);
 
 #endif

@@ -41,7 +41,7 @@ json_t *spans_save(const struct spans *s);
 /** spans_restore() - add the spans of @saved (borrowed), a result of spans_save(). The open ones end
  * at @end_ms, and their problems go into the history.
  * Return: 0; SW_E_CORRUPT, and some may have been added. */
-int spans_restore(struct spans *s, const json_t *saved, int64_t end_ms);
+[[nodiscard]] int spans_restore(struct spans *s, const json_t *saved, int64_t end_ms);
 /** spans_add_gap() - add a span of the kind "gap". */
 void spans_add_gap(struct spans *s, int64_t from_ms, int64_t to_ms);
 

@@ -47,7 +47,8 @@ struct visualizer_options {
  * With a Unix socket, a failure to listen on the TCP address is only logged.
  * Return: 0; -EADDRINUSE and other errno of bind; SW_E_INVALID; -ENOMEM.
  */
-int visualizer_new(struct visualizer **out, const struct visualizer_options *o, struct sw_err *err);
+[[nodiscard]] int visualizer_new(struct visualizer **out, const struct visualizer_options *o,
+                                 struct sw_err *err);
 /**
  * visualizer_configure() - set the allowed host names, the password and whether output is shown
  * @v:     may be NULL

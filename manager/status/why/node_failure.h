@@ -14,7 +14,7 @@ struct node_failure *node_failure_new(const struct view *v, const struct why_opt
 void node_failure_free(struct node_failure *r);
 /** node_failure_step() - like why_report_step(). @s must follow the view (inspect.h).
  * Return: WHY_MORE; 0; SW_E_UNAVAILABLE if the images on the nodes are not known. */
-int node_failure_step(struct node_failure *r, struct scheduler *s, struct sw_buf *json,
-                      struct sw_err *err);
+[[nodiscard]] int node_failure_step(struct node_failure *r, struct scheduler *s,
+                                    struct sw_buf *json, struct sw_err *err);
 
 #endif

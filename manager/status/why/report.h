@@ -37,7 +37,8 @@ struct why_report *why_report_new(struct view *v, const struct why_options *o);
  * Return: WHY_MORE; 0 at the end; SW_E_NOT_FOUND if the service has been removed; -ENOMEM. It may
  * be called again only after WHY_MORE.
  */
-int why_report_step(struct why_report *r, int64_t now_ns, struct sw_buf *json, struct sw_err *err);
+[[nodiscard]] int why_report_step(struct why_report *r, int64_t now_ns, struct sw_buf *json,
+                                  struct sw_err *err);
 
 /** why_report_release_some() - free a bounded part of @r, after which it can no longer step.
  * Return: true when why_report_free() has little left to do. */

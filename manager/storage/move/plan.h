@@ -56,8 +56,8 @@ struct move_plan { /* initialize with {0} */
 
 /** plan_make() - plan to move the @n volumes @names (borrowed). Release @p with plan_fini(), even on failure.
  * Return: 0; SW_E_PRECONDITION if there are too many volumes with data. */
-int plan_make(struct move_plan *p, struct move_source *from, char *const *names, size_t n,
-              struct sw_err *err);
+[[nodiscard]] int plan_make(struct move_plan *p, struct move_source *from, char *const *names,
+                            size_t n, struct sw_err *err);
 void plan_fini(struct move_plan *p);
 
 /** plan_copy_has_files() - true if the home @copy has data, and its node has or had a directory for it. */
@@ -65,20 +65,20 @@ bool plan_copy_has_files(const Swarm__V1__VolumeCopy *copy);
 
 /** plan_check_source() - check that the source allows a new move, including plan_check_group().
  * Return: 0; SW_E_PRECONDITION; SW_E_CONFLICT if another move is in the way. */
-int plan_check_source(const struct move_plan *p, struct sw_err *err);
+[[nodiscard]] int plan_check_source(const struct move_plan *p, struct sw_err *err);
 /** plan_check_group() - check that the group has no written folder on the source, and that the source is known to
  * have its current data. @target: the key of a node whose copies do not count, or 0.
  * Return: 0; SW_E_PRECONDITION. */
-int plan_check_group(const struct move_plan *p, uint64_t target, struct sw_err *err);
+[[nodiscard]] int plan_check_group(const struct move_plan *p, uint64_t target, struct sw_err *err);
 /** plan_check_target() - check that a new move may go to @target, including plan_check_users().
  * Return: as for both. */
-int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,
-                      const struct view_node *target, struct sw_err *err);
+[[nodiscard]] int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,
+                                    const struct view_node *target, struct sw_err *err);
 /** plan_check_users() - check that all users can follow the volumes to @target. @scheduler must be
  * loaded (inspect_load()); if it is NULL, only their constraints are checked.
  * Return: 0; SW_E_PRECONDITION. */
-int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
-                     const struct view_node *target, struct sw_err *err);
+[[nodiscard]] int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
+                                   const struct view_node *target, struct sw_err *err);
 
 /** plan_stop_grace_ns() - the longest stop grace period that a user has set, up to a day. */
 int64_t plan_stop_grace_ns(const struct move_plan *p);

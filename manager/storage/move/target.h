@@ -14,8 +14,8 @@
  * failed in this drain.
  * Return: 0; SW_E_PRECONDITION or SW_E_CONFLICT with the reason.
  */
-int target_choose(const struct move_plan *p, struct scheduler *scheduler,
-                  const struct view_node **out, struct sw_err *err);
+[[nodiscard]] int target_choose(const struct move_plan *p, struct scheduler *scheduler,
+                                const struct view_node **out, struct sw_err *err);
 
 /* A failure, also a cancel, lasts until the source or one of the plan's services is updated. */
 struct target_attempts {

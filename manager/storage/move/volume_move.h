@@ -68,14 +68,14 @@ struct volume_move_request {
  * Return: 0; SW_E_PRECONDITION or SW_E_CONFLICT with the reason for the refusal; SW_E_NOT_FOUND;
  * SW_E_UNAVAILABLE while a new leader loads its tables.
  */
-int volume_moves_start(struct volume_moves *m, const struct view *v,
-                       const struct volume_move_request *request, struct txn *x, uint64_t *id,
-                       struct sw_err *err);
+[[nodiscard]] int volume_moves_start(struct volume_moves *m, const struct view *v,
+                                     const struct volume_move_request *request, struct txn *x,
+                                     uint64_t *id, struct sw_err *err);
 
 /** volume_moves_cancel() - add to @x the abort of the move @id.
  * Return: 0; SW_E_NOT_FOUND; SW_E_CONFLICT if it is committed or aborted already. */
-int volume_moves_cancel(const struct view *v, uint64_t id, int64_t now_ns, struct txn *x,
-                        struct sw_err *err);
+[[nodiscard]] int volume_moves_cancel(const struct view *v, uint64_t id, int64_t now_ns,
+                                      struct txn *x, struct sw_err *err);
 
 /** volume_moves_find() - the move @id, borrowed from @v, or NULL. */
 const Swarm__V1__VolumeMove *volume_moves_find(const struct view *v, uint64_t id);

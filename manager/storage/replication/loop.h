@@ -116,11 +116,11 @@ bool choose_allows(const struct review *w, uint64_t node);
 uint64_t choose_needed_bytes(const struct review *w, uint64_t node);
 /** choose_check() - Return: 0 if @node can take a copy and run its tasks; SW_E_PRECONDITION, with a text
  * that starts with the hostname. */
-int choose_check(const struct review *w, uint64_t node, struct sw_err *err);
+[[nodiscard]] int choose_check(const struct review *w, uint64_t node, struct sw_err *err);
 /** choose_check_disk() - the part of that which is the same for the whole group. @node must exist. */
-int choose_check_disk(const struct review *w, uint64_t node, struct sw_err *err);
+[[nodiscard]] int choose_check_disk(const struct review *w, uint64_t node, struct sw_err *err);
 /** choose_check_room() - Return: 0 if the scheduler would place the group's tasks on @node; SW_E_PRECONDITION. */
-int choose_check_room(const struct review *w, uint64_t node, struct sw_err *err);
+[[nodiscard]] int choose_check_room(const struct review *w, uint64_t node, struct sw_err *err);
 /** choose_local_data() - a local volume or folder with data that a task of the group must not leave without
  * need, and whose node the constraints allow. One on the primary is preferred.
  * Return: its node, with @name borrowed from the view; 0 if there is none. */
@@ -229,9 +229,9 @@ void upkeep_plan(struct review *w, struct replica_input *in);
 void upkeep_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *before);
 /** upkeep_verify(), upkeep_discard(), upkeep_repair() - store the request of "volume verify", "volume verify
  * --discard" or "volume repair" in the record. Return: 0; SW_E_PRECONDITION. */
-int upkeep_verify(struct review *w, struct sw_err *err);
-int upkeep_discard(struct review *w, struct sw_err *err);
-int upkeep_repair(struct review *w, struct sw_err *err);
+[[nodiscard]] int upkeep_verify(struct review *w, struct sw_err *err);
+[[nodiscard]] int upkeep_discard(struct review *w, struct sw_err *err);
+[[nodiscard]] int upkeep_repair(struct review *w, struct sw_err *err);
 
 /* ---- advice.c ---- */
 
@@ -245,7 +245,8 @@ void advice_update(struct review *w);
 uint64_t divergence_find(const struct review *w);
 /** divergence_check_current() - @node must exist. Return: SW_E_CONFLICT if its copy has diverged and may be
  * stale or partly synchronized; otherwise 0. */
-int divergence_check_current(const struct review *w, uint64_t node, struct sw_err *err);
+[[nodiscard]] int divergence_check_current(const struct review *w, uint64_t node,
+                                           struct sw_err *err);
 /** divergence_keep_copies() - for a REMOVING record: stop waiting for the nodes with a diverged copy, and mark
  * those copies as replaced in @x. They are then orphans that no new volume adopts. */
 void divergence_keep_copies(struct review *w, struct txn *x);

@@ -30,8 +30,8 @@ struct replicator_request {
 /** replicator_request() - check @q and add its changes of the records to @x. For a conversion, the caller
  * must change the mounts of the services in the same transaction.
  * Return: 0; SW_E_INVALID; SW_E_NOT_FOUND; SW_E_CONFLICT; SW_E_PRECONDITION; SW_E_UNAVAILABLE. */
-int replicator_request(struct replicator *r, const struct replicator_request *q, struct txn *x,
-                       struct sw_err *err);
+[[nodiscard]] int replicator_request(struct replicator *r, const struct replicator_request *q,
+                                     struct txn *x, struct sw_err *err);
 /** replicator_request_warn() - add the warnings about disk space for @q to @out. */
 void replicator_request_warn(struct replicator *r, const struct replicator_request *q,
                              struct sw_strs *out);

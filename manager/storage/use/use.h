@@ -23,7 +23,7 @@ struct volume_use_request { /* the strings are borrowed */
  * Return: 0; SW_E_NOT_FOUND if the node has no such volume; SW_E_CONFLICT during a move;
  * SW_E_PRECONDITION with the reason and the next step.
  */
-int volume_use(const struct view *v, const struct volume_use_request *request, struct txn *x,
-               struct sw_strs *notes, struct sw_err *err);
+[[nodiscard]] int volume_use(const struct view *v, const struct volume_use_request *request,
+                             struct txn *x, struct sw_strs *notes, struct sw_err *err);
 
 #endif

@@ -14,9 +14,9 @@
  *
  * Return: 0; SW_E_INVALID.
  */
-int bootstrap_fill(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw_identity *self,
-                   uint64_t raft_id, const char *advertise_addr, int64_t now_ns,
-                   struct sw_err *err);
+[[nodiscard]] int bootstrap_fill(struct txn *x, const Swarm__V1__Bootstrap *b,
+                                 const struct sw_identity *self, uint64_t raft_id,
+                                 const char *advertise_addr, int64_t now_ns, struct sw_err *err);
 
 /** bootstrap_successor() - add this node, and a Cluster with the settings of @former (borrowed) but the
  * identity and keys of a new one. */

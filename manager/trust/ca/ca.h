@@ -48,11 +48,11 @@ void ca_on_leave(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void
  *
  * Return: 0; SW_E_PERMISSION with the reason.
  */
-int ca_verify(const struct view *view, struct sw_rpc_peer *peer, struct sw_err *err);
+[[nodiscard]] int ca_verify(const struct view *view, struct sw_rpc_peer *peer, struct sw_err *err);
 
 /** ca_token() - the join token for a role. Return: 0; SW_E_UNAVAILABLE before the cluster exists.
  */
-int ca_token(const struct view *view, enum sw_role role, char out[SW_TOKEN_CHARS + 1],
-             struct sw_err *err);
+[[nodiscard]] int ca_token(const struct view *view, enum sw_role role, char out[SW_TOKEN_CHARS + 1],
+                           struct sw_err *err);
 
 #endif

@@ -21,8 +21,8 @@
 /** cert_status_verify() - check @peer against its node object @n. It may lower the peer's role or
  * mark it as retired.
  * Return: 0; SW_E_PERMISSION with the reason. */
-int cert_status_verify(const struct view *v, const Swarm__V1__Node *n, struct sw_rpc_peer *peer,
-                       struct sw_err *err);
+[[nodiscard]] int cert_status_verify(const struct view *v, const Swarm__V1__Node *n,
+                                     struct sw_rpc_peer *peer, struct sw_err *err);
 /** cert_status_note_use() - record in @c that @peer, which passed cert_status_verify(), has used
  * its certificate. @c->public_key is not changed here; it is written together with the overlay
  * keys that it signs. */

@@ -18,6 +18,7 @@
  * Return: 0; SW_E_CONFLICT, naming both networks; SW_E_PRECONDITION if the network has been enlarged
  * and the node's version does not support that, or if no manager has the node's address family.
  */
-int subnet_check(const struct view *v, const Swarm__V1__NodeDescription *d, struct sw_err *err);
+[[nodiscard]] int subnet_check(const struct view *v, const Swarm__V1__NodeDescription *d,
+                               struct sw_err *err);
 
 #endif

@@ -35,14 +35,15 @@
  *
  * Return: 0; the errors of keyring_check().
  */
-int keyring_first(Swarm__V1__Keyring **out, const ProtobufCBinaryData *key, struct sw_err *err);
+[[nodiscard]] int keyring_first(Swarm__V1__Keyring **out, const ProtobufCBinaryData *key,
+                                struct sw_err *err);
 void keyring_free(Swarm__V1__Keyring *ring); /* also wipes the keys */
 SW_DEFINE_CLEANUP(keyring_free, Swarm__V1__Keyring *);
 
 /** keyring_check() - validate a keyring that was read or received, before any other function uses
  * it.
  * Return: 0; SW_E_CORRUPT; SW_E_UNSUPPORTED if its cluster needs a later release. */
-int keyring_check(const Swarm__V1__Keyring *ring, struct sw_err *err);
+[[nodiscard]] int keyring_check(const Swarm__V1__Keyring *ring, struct sw_err *err);
 /** keyring_merge() - merge a copy of @other into @ring. */
 void keyring_merge(Swarm__V1__Keyring *ring, const Swarm__V1__Keyring *other);
 
@@ -50,7 +51,7 @@ void keyring_merge(Swarm__V1__Keyring *ring, const Swarm__V1__Keyring *other);
 const Swarm__V1__SealKey *keyring_sealing(const Swarm__V1__Keyring *ring);
 /** keyring_rotate() - generate a new current data key, with no holders yet.
  * Return: 0; SW_E_EXHAUSTED at KEYRING_KEYS_MAX. */
-int keyring_rotate(Swarm__V1__Keyring *ring, struct sw_err *err);
+[[nodiscard]] int keyring_rotate(Swarm__V1__Keyring *ring, struct sw_err *err);
 /** keyring_add_holders() - record that these @n Raft members receive the current data key. */
 void keyring_add_holders(Swarm__V1__Keyring *ring, const uint64_t *members, size_t n);
 bool keyring_has_holder(const Swarm__V1__Keyring *ring, uint64_t member);

@@ -20,7 +20,8 @@ void sealer_free(struct sealer *s); /* also wipes the keys */
 /** sealer_learn() - add copies of all keys of @ring for decryption, and encrypt with its last key
  * from now on.
  * Return: 0; -ENOMEM, in which case the encryption key is unchanged. */
-int sealer_learn(struct sealer *s, const Swarm__V1__Keyring *ring, struct sw_err *err);
+[[nodiscard]] int sealer_learn(struct sealer *s, const Swarm__V1__Keyring *ring,
+                               struct sw_err *err);
 /** sealer_hooks() - the callbacks for consensus_options. They borrow @s, which must have a key. */
 struct consensus_seal sealer_hooks(struct sealer *s);
 

@@ -15,7 +15,8 @@
 /** vault_new() - create the secrets of a new manager, with a copy of @ring. Release @out with
  * vault_free().
  * Return: 0; the errors of keyring_check(). */
-int vault_new(Swarm__V1__ManagerSecrets **out, const Swarm__V1__Keyring *ring, struct sw_err *err);
+[[nodiscard]] int vault_new(Swarm__V1__ManagerSecrets **out, const Swarm__V1__Keyring *ring,
+                            struct sw_err *err);
 void vault_free(Swarm__V1__ManagerSecrets *s); /* also wipes the keys */
 SW_DEFINE_CLEANUP(vault_free, Swarm__V1__ManagerSecrets *);
 
@@ -27,10 +28,11 @@ SW_DEFINE_CLEANUP(vault_free, Swarm__V1__ManagerSecrets *);
  * Return: 0; SW_E_UNAUTHORIZED if the file is locked and the key is wrong or missing; the errors of
  * keyring_check(); -ENOMEM.
  */
-int vault_get(const Swarm__V1__ManagerFile *file, const uint8_t *unlock_key,
-              Swarm__V1__ManagerSecrets **out, struct sw_err *err);
+[[nodiscard]] int vault_get(const Swarm__V1__ManagerFile *file, const uint8_t *unlock_key,
+                            Swarm__V1__ManagerSecrets **out, struct sw_err *err);
 /** vault_put() - replace the secrets in @file with a copy of @s. Return: 0; -ENOMEM, which leaves
  * @file unchanged. */
-int vault_put(Swarm__V1__ManagerFile *file, const Swarm__V1__ManagerSecrets *s, struct sw_err *err);
+[[nodiscard]] int vault_put(Swarm__V1__ManagerFile *file, const Swarm__V1__ManagerSecrets *s,
+                            struct sw_err *err);
 
 #endif

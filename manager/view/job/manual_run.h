@@ -15,7 +15,7 @@
  * Return: 0; SW_E_INVALID if @s is not a job; SW_E_CONFLICT if it is stopped, or has a run that the
  * new one may neither overlap nor replace.
  */
-int manual_run_start(struct txn *x, const struct view_service *s, int64_t now_ns,
-                     uint64_t *iteration, struct sw_err *err);
+[[nodiscard]] int manual_run_start(struct txn *x, const struct view_service *s, int64_t now_ns,
+                                   uint64_t *iteration, struct sw_err *err);
 
 #endif

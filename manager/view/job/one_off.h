@@ -31,8 +31,9 @@ void one_off_request_fini(struct one_off_request *r);
  *
  * Return: 0; SW_E_NOT_FOUND if there is no such replica; SW_E_CONFLICT if it is exclusive and may be running.
  */
-int one_off_create(struct txn *x, const struct view *v, const struct view_service *s,
-                   const struct one_off_request *r, char id[SW_ID_CHARS + 1], struct sw_err *err);
+[[nodiscard]] int one_off_create(struct txn *x, const struct view *v, const struct view_service *s,
+                                 const struct one_off_request *r, char id[SW_ID_CHARS + 1],
+                                 struct sw_err *err);
 
 /** one_off_of() - borrowed from @t; NULL unless that is a one-off task. */
 static inline const Swarm__V1__OneOff *one_off_of(const Swarm__V1__Task *t)

@@ -21,7 +21,7 @@ struct static_vip static_vip_on(const Swarm__V1__ServiceSpec *spec, const Swarm_
 /** static_vips_check() - check the addresses of @spec that the stored service @self (may be NULL) does not have yet.
  * Networks that do not exist yet may have any subnet. A new address costs a pass over all services, tasks and nodes.
  * Return: 0; SW_E_INVALID; SW_E_CONFLICT, naming the holder. */
-int static_vips_check(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                      const struct view_service *self, struct sw_err *err);
+[[nodiscard]] int static_vips_check(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                    const struct view_service *self, struct sw_err *err);
 
 #endif

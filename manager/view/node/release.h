@@ -12,14 +12,16 @@
 
 /** release_check() - check that every node has this release, which @what, such as "a deploy", needs.
  * Return: 0; SW_E_PRECONDITION, naming the nodes that lack it. */
-int release_check(const struct view *v, const char *what, struct sw_err *err);
+[[nodiscard]] int release_check(const struct view *v, const char *what, struct sw_err *err);
 
 /** release_admit() - check that the node with the description @d, which may be NULL, can join or
  * connect. Return: as sw_release_admit(). */
-int release_admit(const struct view *v, const Swarm__V1__NodeDescription *d, struct sw_err *err);
+[[nodiscard]] int release_admit(const struct view *v, const Swarm__V1__NodeDescription *d,
+                                struct sw_err *err);
 
 /** release_check_managers() - check that no manager but @self last reported a release that is too
  * old, because such managers and this one cannot elect a leader. Return: as sw_release_admit(). */
-int release_check_managers(const struct view *v, struct sw_id self, struct sw_err *err);
+[[nodiscard]] int release_check_managers(const struct view *v, struct sw_id self,
+                                         struct sw_err *err);
 
 #endif

@@ -34,6 +34,8 @@ enum resource_type {
     RESOURCE_STACK_MEMBER = 62,
     RESOURCE_STACK_CHUNK = 63, /* its payload is no message; see stack_chunk() */
 
+    RESOURCE_MACHINE = 70,
+
     RESOURCE_TYPE_MAX = 255,
 };
 
@@ -87,6 +89,6 @@ void resource_delete(struct txn *x, const Swarm__V1__Resource *stored);
 
 /** resource_check_payload() - check @r if it is a replicated volume. No default can replace that record,
  * because only it says which copy is current. Any thread. Return: 0; SW_E_CORRUPT; -ENOMEM. */
-int resource_check_payload(const Swarm__V1__Resource *r, struct sw_err *err);
+[[nodiscard]] int resource_check_payload(const Swarm__V1__Resource *r, struct sw_err *err);
 
 #endif

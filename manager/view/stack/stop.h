@@ -14,12 +14,12 @@
  *
  * Return: 0; SW_E_CONFLICT while a deploy, or one of those, is running.
  */
-int stack_stop(struct txn *x, const struct view *v, const char *name, int64_t now_ns,
-               struct sw_err *err);
+[[nodiscard]] int stack_stop(struct txn *x, const struct view *v, const char *name, int64_t now_ns,
+                             struct sw_err *err);
 /** stack_service_runs() - true if a live task of @s is starting or running. */
 bool stack_service_runs(const struct view_service *s);
 /** stack_check_jobs() - Return: 0; SW_E_CONFLICT if stack_stop() would refuse because a job or a migration is running. */
-int stack_check_jobs(const struct view *v, const char *name, struct sw_err *err);
+[[nodiscard]] int stack_check_jobs(const struct view *v, const char *name, struct sw_err *err);
 /** stack_start() - add to @x the start of all stopped services of the stack @name. */
 void stack_start(struct txn *x, const struct view *v, const char *name);
 

@@ -8,16 +8,16 @@
 
 /** replicated_source_check_copy() - may the local volume @name on @holder be converted?
  * Return: 0; SW_E_PRECONDITION if its record says that the current data is elsewhere. */
-int replicated_source_check_copy(const struct view *v, const char *name,
-                                 const struct view_node *holder, struct sw_err *err);
+[[nodiscard]] int replicated_source_check_copy(const struct view *v, const char *name,
+                                               const struct view_node *holder, struct sw_err *err);
 
 /** replicated_mount_names_driver() - true if @m has the driver "replicated", which may also be a plugin. */
 bool replicated_mount_names_driver(const Swarm__V1__Mount *m);
 /** replicated_mount_plugin_exists() - true if a node has a volume plugin of that name. It reads all nodes. */
 bool replicated_mount_plugin_exists(const struct view *v);
 /** replicated_mount_check() - Return: 0 if @m can be a replicated volume in @spec; SW_E_INVALID. */
-int replicated_mount_check(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m,
-                           struct sw_err *err);
+[[nodiscard]] int replicated_mount_check(const Swarm__V1__ServiceSpec *spec,
+                                         const Swarm__V1__Mount *m, struct sw_err *err);
 /** replicated_source_yields() - true if the @source of a mount of @spec names the volume @name in any slot. */
 bool replicated_source_yields(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                               const char *source, const char *name);

@@ -54,14 +54,15 @@ bool replicated_volume_may_not_fail_over(const struct view *v,
                                          const Swarm__V1__ReplicatedVolume *record);
 
 /** replicated_volume_check_name() - Return: 0 if a volume can be named @name; SW_E_INVALID. */
-int replicated_volume_check_name(const char *name, struct sw_err *err);
+[[nodiscard]] int replicated_volume_check_name(const char *name, struct sw_err *err);
 /** replicated_volume_parse_size() - read a size such as "50G", and round it up to whole MiB.
  * Return: 0; SW_E_INVALID. */
-int replicated_volume_parse_size(const char *text, uint64_t *bytes, struct sw_err *err);
+[[nodiscard]] int replicated_volume_parse_size(const char *text, uint64_t *bytes,
+                                               struct sw_err *err);
 /** replicated_volume_parse_options() - the size that the @n driver @options ask for; 0 if they name
  * none. Return: 0; SW_E_INVALID, also for an unknown option. */
-int replicated_volume_parse_options(Swarm__V1__Label *const *options, size_t n, uint64_t *bytes,
-                                    struct sw_err *err);
+[[nodiscard]] int replicated_volume_parse_options(Swarm__V1__Label *const *options, size_t n,
+                                                  uint64_t *bytes, struct sw_err *err);
 
 /** replicated_volume_namesake() - a node other than @except that lists a local or a plugin's volume
  * @name, or NULL. It reads all nodes. */
@@ -72,7 +73,7 @@ const struct view_node *replicated_volume_namesake(const struct view *v, const c
 const Swarm__V1__VolumeCopy *replicated_volume_local_data(const struct view *v, const char *name);
 /** replicated_volume_check_network() - Return: 0 if the cluster has an encrypted ingress network, which
  * carries the replication traffic; SW_E_PRECONDITION. */
-int replicated_volume_check_network(const struct view *v, struct sw_err *err);
+[[nodiscard]] int replicated_volume_check_network(const struct view *v, struct sw_err *err);
 
 /** replicated_volume_is_lost() - true if @record (may be NULL) is unavailable for another reason than its
  * creation, a move or a conversion. */

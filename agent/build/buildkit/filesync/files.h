@@ -32,9 +32,9 @@ struct files_events {
 
 /** files_start() - start a transfer. @s is borrowed for this call only; @events must be static.
  * Return: 0; -ENOMEM; SW_E_UNAVAILABLE if the client has disconnected. */
-int files_start(struct files **out, struct files_kept *kept, struct session *s,
-                const struct files_options *o, const struct files_events *events, void *arg,
-                struct sw_err *err);
+[[nodiscard]] int files_start(struct files **out, struct files_kept *kept, struct session *s,
+                              const struct files_options *o, const struct files_events *events,
+                              void *arg, struct sw_err *err);
 /** files_end() - return the directory to the cache. If done() has not run yet, the transfer is
  * canceled and no further event is delivered. Accepts NULL. */
 void files_end(struct files *f);

@@ -20,8 +20,8 @@ struct uv_loop_s;
 /** files_kept_new() - load the cache in @dir (copied). Blocks, so call it at startup only. A
  * @max_bytes of 0 means a tenth of the file system.
  * Return: 0; -errno. */
-int files_kept_new(struct files_kept **out, struct uv_loop_s *loop, const char *dir,
-                   uint64_t max_bytes, struct sw_err *err);
+[[nodiscard]] int files_kept_new(struct files_kept **out, struct uv_loop_s *loop, const char *dir,
+                                 uint64_t max_bytes, struct sw_err *err);
 /** files_kept_free() - call when the loop is about to stop. The memory is released once the last
  * user has returned its directory. Accepts NULL. */
 void files_kept_free(struct files_kept *all);

@@ -28,9 +28,11 @@ struct files_list {      /* {0}: empty */
 /** files_list_add() - append an entry.
  * Return: 0; SW_E_INVALID if the path escapes the directory, the entry is out of order, its link
  * is invalid or the list is too long; -ENOMEM. */
-int files_list_add(struct files_list *l, const struct packet_stat *s, struct sw_err *err);
+[[nodiscard]] int files_list_add(struct files_list *l, const struct packet_stat *s,
+                                 struct sw_err *err);
 /** files_list_load() - restore a list from its saved @bytes. Return: 0; SW_E_CORRUPT; -ENOMEM. */
-int files_list_load(struct files_list *l, const void *bytes, size_t len, struct sw_err *err);
+[[nodiscard]] int files_list_load(struct files_list *l, const void *bytes, size_t len,
+                                  struct sw_err *err);
 void files_list_fini(struct files_list *l);
 
 /** files_list_stat() - decode entry @i. The pointers in @out are valid until the next add. */

@@ -25,28 +25,28 @@ struct files_tree_options {
 
 /** files_tree_open() - release the result with files_tree_free().
  * Return: 0; SW_E_CORRUPT if the old list is damaged; -errno. */
-int files_tree_open(struct files_tree **out, const struct files_tree_options *o,
-                    struct sw_err *err);
+[[nodiscard]] int files_tree_open(struct files_tree **out, const struct files_tree_options *o,
+                                  struct sw_err *err);
 void files_tree_free(struct files_tree *t); /* accepts NULL */
 
 /** files_tree_add() - process the next entry of the list. @ask is set if the file's content must be
  * requested.
  * Return: 0; SW_E_INVALID as for files_list_add(), or if the size limit is exceeded; -errno. */
-int files_tree_add(struct files_tree *t, const struct packet_stat *s, bool *ask,
-                   struct sw_err *err);
+[[nodiscard]] int files_tree_add(struct files_tree *t, const struct packet_stat *s, bool *ask,
+                                 struct sw_err *err);
 /** files_tree_end() - mark the end of the list and remove the remaining old entries. */
-int files_tree_end(struct files_tree *t, struct sw_err *err);
+[[nodiscard]] int files_tree_end(struct files_tree *t, struct sw_err *err);
 /** files_tree_data() - append data to the file with list index @id; a @len of 0 ends the file.
  * Return: 0; SW_E_INVALID if the file was not requested or is shorter than listed; -errno. */
-int files_tree_data(struct files_tree *t, uint32_t id, const void *p, size_t len,
-                    struct sw_err *err);
+[[nodiscard]] int files_tree_data(struct files_tree *t, uint32_t id, const void *p, size_t len,
+                                  struct sw_err *err);
 /** files_tree_waits() - whether the end of the list or any requested file is still outstanding. */
 bool files_tree_waits(const struct files_tree *t);
 /** files_tree_finish() - create hard links, set directory times and save the list. */
-int files_tree_finish(struct files_tree *t, struct sw_err *err);
+[[nodiscard]] int files_tree_finish(struct files_tree *t, struct sw_err *err);
 /** files_tree_give_up() - end an incomplete transfer, instead of files_tree_finish(). Complete
  * files are kept for the next build. Do not call it after a function has returned -errno. */
-int files_tree_give_up(struct files_tree *t, struct sw_err *err);
+[[nodiscard]] int files_tree_give_up(struct files_tree *t, struct sw_err *err);
 
 /** files_tree_size() - read the disk usage of @dir from its list.
  * Return: false if it has no list, that is, if it is incomplete. */

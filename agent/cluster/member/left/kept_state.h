@@ -21,13 +21,14 @@
  *
  * Return: 0; -errno, and nothing is left behind.
  */
-int kept_state_begin(const char *state_dir, int64_t now_ns, char **out, struct sw_err *err);
+[[nodiscard]] int kept_state_begin(const char *state_dir, int64_t now_ns, char **out,
+                                   struct sw_err *err);
 
 /** kept_state_finish() - move the directory of the manager, which must have exited, to @kept, and
  * delete the oldest of the other kept states. 
  * Return: 0; -ENOENT if there is no such directory, and @kept is deleted; another -errno, for example for
  * a mount point, and both stay. */
-int kept_state_finish(const char *state_dir, const char *kept, struct sw_err *err);
+[[nodiscard]] int kept_state_finish(const char *state_dir, const char *kept, struct sw_err *err);
 
 /** kept_state_keep_in_place() - instead of kept_state_begin(), rename identity.pb and node.pb to
  * identity.left and node.left. That needs no new inode. Return: false if they have kept their names. */

@@ -25,18 +25,19 @@ struct acme_client {
 
 /** acme_client_open() - fetch the directory. @c must be zeroed, and released with acme_client_fini()
  * even after a failure. */
-int acme_client_open(struct acme_client *c, const Swarm__V1__AcmeSettings *settings,
-                     struct sw_err *err);
+[[nodiscard]] int acme_client_open(struct acme_client *c, const Swarm__V1__AcmeSettings *settings,
+                                   struct sw_err *err);
 void acme_client_fini(struct acme_client *c);
 /** acme_client_use_key() - sign further requests with the key @pem, for @account_url or NULL. */
-int acme_client_use_key(struct acme_client *c, const char *pem, const char *account_url,
-                        struct sw_err *err);
+[[nodiscard]] int acme_client_use_key(struct acme_client *c, const char *pem,
+                                      const char *account_url, struct sw_err *err);
 
 /** acme_get() - an unsigned GET. Return: 0 if the status is 2xx. */
-int acme_get(struct acme_client *c, const char *url, struct sw_err *err);
+[[nodiscard]] int acme_get(struct acme_client *c, const char *url, struct sw_err *err);
 /** acme_post() - a signed request. A NULL @payload makes it a POST-as-GET. @url may point into the
  * previous response. Return: 0 if the status is 2xx. */
-int acme_post(struct acme_client *c, const char *url, const json_t *payload, struct sw_err *err);
+[[nodiscard]] int acme_post(struct acme_client *c, const char *url, const json_t *payload,
+                            struct sw_err *err);
 
 /** acme_problem_is() - true if the latest response is the ACME error @type, such as "badNonce". */
 bool acme_problem_is(const struct acme_client *c, const char *type);

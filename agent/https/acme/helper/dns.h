@@ -7,10 +7,10 @@
 
 /** dns_challenge_name() - set @out to the name at which the TXT record for @host belongs, after
  * following CNAMEs. Release it with sw_free(). Return: 0; SW_E_UNAVAILABLE; SW_E_INVALID. */
-int dns_challenge_name(const char *host, char **out, struct sw_err *err);
+[[nodiscard]] int dns_challenge_name(const char *host, char **out, struct sw_err *err);
 /** dns_check_txt() - check that the name servers of @name have a TXT record with @value.
  * Return: 0; SW_E_NOT_FOUND. */
-int dns_check_txt(const char *name, const char *value, struct sw_err *err);
+[[nodiscard]] int dns_check_txt(const char *name, const char *value, struct sw_err *err);
 /** dns_parent() - @name without its first label, borrowed; NULL if it has only one. */
 const char *dns_parent(const char *name);
 

@@ -8,7 +8,7 @@
 #include "agent/https/acme/helper/x509.h"
 
 /** import_certificates() - append the certificates of @pem to @list. Return: 0; SW_E_INVALID. */
-int import_certificates(const char *pem, STACK_OF(X509) * list, struct sw_err *err);
+[[nodiscard]] int import_certificates(const char *pem, STACK_OF(X509) * list, struct sw_err *err);
 
 /**
  * import_pair() - build a key pair from one private key and certificates in any order
@@ -20,6 +20,6 @@ int import_certificates(const char *pem, STACK_OF(X509) * list, struct sw_err *e
  *
  * Return: 0; SW_E_INVALID, also if a TLS server could not use the pair.
  */
-int import_pair(const char *pem, Swarm__V1__TlsKeyPair **out, struct sw_err *err);
+[[nodiscard]] int import_pair(const char *pem, Swarm__V1__TlsKeyPair **out, struct sw_err *err);
 
 #endif

@@ -28,13 +28,14 @@ struct network_request { /* all borrowed */
 
 /** network_http() - make one request, and replace @out with its response. Redirects are not followed.
  * Return: 0 for any status; -ENETUNREACH if this machine has no route; SW_E_UNAVAILABLE. */
-int network_http(const struct network_request *q, struct acme_response *out, struct sw_err *err);
+[[nodiscard]] int network_http(const struct network_request *q, struct acme_response *out,
+                               struct sw_err *err);
 /** network_close() - close the connection that network_http() keeps. */
 void network_close(void);
 
 /** network_resolve() - append up to NETWORK_ADDRESSES_MAX addresses of @name to @out.
  * Return: 0; SW_E_NOT_FOUND if it has none; SW_E_UNAVAILABLE. */
-int network_resolve(const char *name, struct sw_strs *out, struct sw_err *err);
+[[nodiscard]] int network_resolve(const char *name, struct sw_strs *out, struct sw_err *err);
 /** network_dns() - ask the IPv4 address @server, or the system's resolver if that is NULL, for the
  * records of @type. Return: the length of the message in @answer; 0 if there was no answer. */
 size_t network_dns(const char *server, const char *name, int type, uint8_t *answer, size_t size);

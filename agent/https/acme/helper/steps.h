@@ -20,21 +20,21 @@ struct acme_step {
 /* Each of the following returns 0, or an error with a code as in client.h. */
 
 /** acme_register() - find or create the account, and bring its contact and key up to date. */
-int acme_register(struct acme_step *s, struct sw_err *err);
+[[nodiscard]] int acme_register(struct acme_step *s, struct sw_err *err);
 /** acme_create_order() - create an order and a key, and choose the challenge. */
-int acme_create_order(struct acme_step *s, struct sw_err *err);
+[[nodiscard]] int acme_create_order(struct acme_step *s, struct sw_err *err);
 /** acme_complete_order() - continue from the CA's state of the order until the certificate has been
  * downloaded. Return: also ACME_PENDING, and @err is then set if the reply has challenge_failed. */
-int acme_complete_order(struct acme_step *s, struct sw_err *err);
+[[nodiscard]] int acme_complete_order(struct acme_step *s, struct sw_err *err);
 /** acme_renewal_info() - ask when a certificate should be renewed. */
-int acme_renewal_info(struct acme_step *s, struct sw_err *err);
+[[nodiscard]] int acme_renewal_info(struct acme_step *s, struct sw_err *err);
 /** acme_revoke() - revoke a certificate because its key is compromised. */
-int acme_revoke(struct acme_step *s, struct sw_err *err);
+[[nodiscard]] int acme_revoke(struct acme_step *s, struct sw_err *err);
 /** acme_check() - look for the challenge's response as the CA will. An error says what to correct. */
-int acme_check(struct acme_step *s, struct sw_err *err);
+[[nodiscard]] int acme_check(struct acme_step *s, struct sw_err *err);
 /** cloudflare_present(), cloudflare_cleanup() - create or delete the TXT record, if that is not done
  * yet. Other records of the same name are left alone. */
-int cloudflare_present(struct acme_step *s, struct sw_err *err);
-int cloudflare_cleanup(struct acme_step *s, struct sw_err *err);
+[[nodiscard]] int cloudflare_present(struct acme_step *s, struct sw_err *err);
+[[nodiscard]] int cloudflare_cleanup(struct acme_step *s, struct sw_err *err);
 
 #endif

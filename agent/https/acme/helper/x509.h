@@ -34,9 +34,9 @@ EVP_PKEY *x509_key_new(void);
 /** x509_key_pem() - @key as unencrypted PKCS #8. */
 char *x509_key_pem(EVP_PKEY *key);
 /** x509_key_read() - read a P-256 key that x509_key_pem() wrote. Return: 0; SW_E_INVALID. */
-int x509_key_read(const char *pem, EVP_PKEY **out, struct sw_err *err);
+[[nodiscard]] int x509_key_read(const char *pem, EVP_PKEY **out, struct sw_err *err);
 /** x509_leaf_read() - read the first certificate of @pair. Return: 0; SW_E_INVALID. */
-int x509_leaf_read(const Swarm__V1__TlsKeyPair *pair, X509 **out, struct sw_err *err);
+[[nodiscard]] int x509_leaf_read(const Swarm__V1__TlsKeyPair *pair, X509 **out, struct sw_err *err);
 
 /** x509_pair() - encode and describe @chain, whose first certificate has @key. Names that are not
  * valid host names are left out. */
@@ -47,7 +47,7 @@ char *x509_csr(const char *name, EVP_PKEY *key);
 /** x509_create_ca() - a self-signed root with @common_name, which has at most 64 characters. */
 Swarm__V1__TlsKeyPair *x509_create_ca(const char *common_name, int64_t now_ms);
 /** x509_sign() - a new key, and a server certificate for @name from @ca. Return: 0; SW_E_INVALID. */
-int x509_sign(const Swarm__V1__TlsKeyPair *ca, const char *name, int64_t now_ms,
-              Swarm__V1__TlsKeyPair **out, struct sw_err *err);
+[[nodiscard]] int x509_sign(const Swarm__V1__TlsKeyPair *ca, const char *name, int64_t now_ms,
+                            Swarm__V1__TlsKeyPair **out, struct sw_err *err);
 
 #endif

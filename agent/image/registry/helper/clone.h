@@ -16,6 +16,6 @@
  * before any thread is created. It returns in a child process that is PID 1 of a new PID
  * namespace, so everything that git starts ends with it. The parent waits for the child and exits.
  * syscalls: unshare, mount */
-int clone_prepare(const char *dir, uid_t owner, struct sw_err *err);
+[[nodiscard]] int clone_prepare(const char *dir, uid_t owner, struct sw_err *err);
 
 #endif

@@ -14,6 +14,6 @@
  *
  * Call it before the first thread is created. Return: 0; -errno.
  */
-int registry_confine(uint64_t git_file_bytes, struct sw_err *err);
+[[nodiscard]] int registry_confine(uint64_t git_file_bytes, struct sw_err *err);
 
 #endif

@@ -48,7 +48,7 @@ struct endpoints {
 
 /** endpoints_open() - read the settings. @s is never freed; it lasts as long as the process.
  * Return: 0; SW_E_INVALID for invalid settings; -errno. */
-int endpoints_open(struct endpoints *s, const json_t *setup, struct sw_err *err);
+[[nodiscard]] int endpoints_open(struct endpoints *s, const json_t *setup, struct sw_err *err);
 /** endpoints_settle() - decide which endpoints are insecure, and add the plain HTTP fallback. This
  * needs DNS, so call it after dropping privileges. */
 void endpoints_settle(struct endpoints *s);

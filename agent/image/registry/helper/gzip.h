@@ -19,13 +19,14 @@ struct gzip_stream; /* opaque; used by one thread */
 /** gzip_stream_new() - compress the first @size_bytes of @file, which is borrowed. Release @out
  * with gzip_stream_free().
  * Return: 0; -ENOMEM. */
-int gzip_stream_new(struct gzip_stream **out, int file, uint64_t size_bytes, struct sw_err *err);
+[[nodiscard]] int gzip_stream_new(struct gzip_stream **out, int file, uint64_t size_bytes,
+                                  struct sw_err *err);
 void gzip_stream_free(struct gzip_stream *g);
 /** gzip_stream_rewind() - start again at the beginning of the file. */
 void gzip_stream_rewind(struct gzip_stream *g);
 /** gzip_stream_read() - get up to @n bytes of output.
  * Return: their number; 0 at the end; -errno, which is -EIO if the file is too short. */
-ssize_t gzip_stream_read(struct gzip_stream *g, void *to, size_t n);
+[[nodiscard]] ssize_t gzip_stream_read(struct gzip_stream *g, void *to, size_t n);
 /** gzip_stream_consumed() - how many bytes of the file have been compressed. */
 uint64_t gzip_stream_consumed(const struct gzip_stream *g);
 /** gzip_stream_digest() - the digest of the output so far. Return: its size in bytes. */

@@ -60,7 +60,7 @@ struct http_client_call {
     bool no_answer;        /* the server was unreachable or did not speak this protocol */
 };
 
-int http_client_init(struct http_client *w, struct sw_err *err);
+[[nodiscard]] int http_client_init(struct http_client *w, struct sw_err *err);
 void http_client_fini(struct http_client *w);
 /**
  * http_client_send() - send the request and block until the response is complete
@@ -71,8 +71,9 @@ void http_client_fini(struct http_client *w);
  * or alive() aborted; SW_E_PROTOCOL for a redirect that is not followed, or a header value with
  * control characters.
  */
-int http_client_send(struct http_client *w, const struct endpoints *s, const struct endpoint *e,
-                     struct http_client_call *c, struct sw_err *err);
+[[nodiscard]] int http_client_send(struct http_client *w, const struct endpoints *s,
+                                   const struct endpoint *e, struct http_client_call *c,
+                                   struct sw_err *err);
 
 struct http_client_post { /* all borrowed */
     const char *url;
@@ -85,8 +86,8 @@ struct http_client_post { /* all borrowed */
  * timeout of @s has passed. No redirect is followed, and the response's body is ignored.
  * Return: 0 for any HTTP status; SW_E_UNAVAILABLE if there is no response, with a message that names
  * no part of the URL; SW_E_PROTOCOL for a header with control characters. */
-int http_client_post(struct http_client *w, const struct endpoints *s, struct http_client_post *p,
-                     struct sw_err *err);
+[[nodiscard]] int http_client_post(struct http_client *w, const struct endpoints *s,
+                                   struct http_client_post *p, struct sw_err *err);
 
 /** http_same_server() - whether two URLs have the same scheme, host and port. */
 bool http_same_server(const char *a, const char *b);

@@ -61,7 +61,7 @@ struct lane_call {
  * registry's message as Docker shows it ("manifest unknown: manifest unknown"); -EHOSTUNREACH if no
  * connection to the registry could be established; SW_E_UNAVAILABLE; SW_E_DEADLINE; SW_E_PROTOCOL;
  * SW_E_CANCELED. */
-int lane_ask(struct lane *l, struct lane_call *c, struct sw_err *err);
+[[nodiscard]] int lane_ask(struct lane *l, struct lane_call *c, struct sw_err *err);
 /** lane_next_page() - the URL of the page after the response to @c, borrowed from @c; "" if there is
  * none on the same server. */
 const char *lane_next_page(const struct lane *l, const struct lane_call *c);
@@ -71,24 +71,26 @@ void lane_forget(struct lane *l);
 void lane_skip_mirrors(struct lane *l);
 /** lane_report_alive() - send swarmd a keepalive frame if one is due.
  * Return: 0; < 0 if swarmd no longer waits for the request. */
-int lane_report_alive(struct lane *l);
+[[nodiscard]] int lane_report_alive(struct lane *l);
 
 /** token_get() - obtain the authorization that the 401 response to @c asks for, and store it in
  * l->pass.
  * Return: 0; SW_E_UNAUTHORIZED; an error from the token server. */
-int token_get(struct lane *l, const struct lane_call *c, struct sw_err *err);
+[[nodiscard]] int token_get(struct lane *l, const struct lane_call *c, struct sw_err *err);
 /** token_explain() - report the refused login in @err if it may have caused the failure @r of @c.
  * Return: the error. */
-int token_explain(struct lane *l, const struct lane_call *c, int r, struct sw_err *err);
+[[nodiscard]] int token_explain(struct lane *l, const struct lane_call *c, int r,
+                                struct sw_err *err);
 /** token_renew() - replace l->pass before the request @c if it is about to expire. If that fails,
  * the old token stays, and the registry's 401 leads to token_get(). */
 void token_renew(struct lane *l, const struct lane_call *c);
 /** token_get_for_redirect() - like token_get(), for a 401 from a server that the registry
  * redirected @c to. The token is requested anonymously and stored in l->redirect_pass. */
-int token_get_for_redirect(struct lane *l, const struct lane_call *c, struct sw_err *err);
+[[nodiscard]] int token_get_for_redirect(struct lane *l, const struct lane_call *c,
+                                         struct sw_err *err);
 /** refusal_err() - turn a non-2xx response into an error with the registry's message, and set
  * l->error_code.
  * Return: < 0. */
-int refusal_err(struct lane *l, const struct http_client_call *c, struct sw_err *err);
+[[nodiscard]] int refusal_err(struct lane *l, const struct http_client_call *c, struct sw_err *err);
 
 #endif

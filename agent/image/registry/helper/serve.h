@@ -27,17 +27,22 @@ struct request {
     int file; /* -1: none */
 };
 /* clone.c: @what is a URL, and @repo is the git ref. */
-int clone_repository(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
-int upload_has(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
-int upload_blob(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
-int upload_manifest(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
-int copy_manifest(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
+[[nodiscard]] int clone_repository(struct lane *l, const struct request *o, json_t *out,
+                                   struct sw_err *err);
+[[nodiscard]] int upload_has(struct lane *l, const struct request *o, json_t *out,
+                             struct sw_err *err);
+[[nodiscard]] int upload_blob(struct lane *l, const struct request *o, json_t *out,
+                              struct sw_err *err);
+[[nodiscard]] int upload_manifest(struct lane *l, const struct request *o, json_t *out,
+                                  struct sw_err *err);
+[[nodiscard]] int copy_manifest(struct lane *l, const struct request *o, json_t *out,
+                                struct sw_err *err);
 /** search() - @o->what is the search term, and @o->size the maximum number of results. */
-int search(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
+[[nodiscard]] int search(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
 /** upload_begin() - start the upload of a blob. If @mount is neither NULL nor "", a
  * cross-repository mount from it is tried. If the registry refuses that, an ordinary upload is
  * started. @where receives the upload URL, or "" if the blob was mounted. */
-int upload_begin(struct lane *l, const char *repo, const char *digest, const char *mount,
-                 char where[], struct sw_err *err);
+[[nodiscard]] int upload_begin(struct lane *l, const char *repo, const char *digest,
+                               const char *mount, char where[], struct sw_err *err);
 
 #endif

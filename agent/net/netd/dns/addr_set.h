@@ -13,8 +13,9 @@ struct addr_set {
     struct sw_map *positions; /* address -> index + 1; NULL while the set is small */
 };
 
-int addr_set_add(struct addr_set *s, uint32_t addr); /* Return: 0; -ENOMEM: only fini is allowed */
-int addr_set_remove(struct addr_set *s, uint32_t addr); /* Return: the same */
+[[nodiscard]] int addr_set_add(struct addr_set *s,
+                               uint32_t addr); /* Return: 0; -ENOMEM: only fini is allowed */
+[[nodiscard]] int addr_set_remove(struct addr_set *s, uint32_t addr); /* Return: the same */
 void addr_set_fini(struct addr_set *s);
 
 #endif

@@ -68,7 +68,7 @@ struct dns_asker {
  * Return: DNS_NOERROR; DNS_FORMERR; DNS_NOTIMP for another operation than QUERY; -1 when it is no
  * query at all. Unless -1, @q has id and rd.
  */
-int dns_parse(struct dns_query *q, const uint8_t *p, size_t n);
+[[nodiscard]] int dns_parse(struct dns_query *q, const uint8_t *p, size_t n);
 
 /**
  * dns_answer() - decide and, where it is ours, answer

@@ -38,7 +38,7 @@ struct dns_names *dns_names_empty(const Swarm__V1__NetworkTable *settings);
  * cannot be replaced or removed. Names too long for DNS are left out. Results of earlier lookups
  * become invalid.
  * Return: 0; -ENOMEM, after which lookups still work but every further change fails. */
-int dns_names_change(struct dns_names *d, const Swarm__V1__NetworkTableDiff *diff);
+[[nodiscard]] int dns_names_change(struct dns_names *d, const Swarm__V1__NetworkTableDiff *diff);
 void dns_names_free(struct dns_names *d); /* NULL is legal */
 
 /** dns_names_network() - the network's own name, lower case. */

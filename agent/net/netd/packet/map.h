@@ -22,10 +22,10 @@ void vtep_map_clear(struct vtep_map *m);
 
 /** vtep_map_add() - add @value, which is not 0, to the values of @key. Return: 0; -ENOMEM, with the
  * content unchanged. */
-int vtep_map_add(struct vtep_map *m, uint64_t key, uint64_t value);
+[[nodiscard]] int vtep_map_add(struct vtep_map *m, uint64_t key, uint64_t value);
 /** vtep_map_remove() - remove one occurrence of @value from the values of @key, if there is one.
  * Return: 0; -ENOMEM, with the content unchanged. */
-int vtep_map_remove(struct vtep_map *m, uint64_t key, uint64_t value);
+[[nodiscard]] int vtep_map_remove(struct vtep_map *m, uint64_t key, uint64_t value);
 
 /** vtep_map_next() - iterate over the values of @key, the latest first. *@it is 0 at the start.
  * Return: 0 at the end. */

@@ -35,13 +35,14 @@ struct vtep_net {
 struct vtep_net *vtep_net_new(uint32_t subnet, uint32_t prefix_len);
 /** vtep_net_unshare() - if *@net has other references, replace the caller's by a copy. Takes
  * constant time. Return: 0 or -ENOMEM. */
-int vtep_net_unshare(struct vtep_net **net);
+[[nodiscard]] int vtep_net_unshare(struct vtep_net **net);
 /** vtep_net_add() - add a claim of @node to @addr. Of several claims to one address, the latest
  * counts. Return: 0 or -ENOMEM. */
-int vtep_net_add(struct vtep_net *net, uint32_t addr, uint64_t node);
-int vtep_net_remove(struct vtep_net *net, uint32_t addr, uint64_t node); /* Return: 0 or -ENOMEM */
+[[nodiscard]] int vtep_net_add(struct vtep_net *net, uint32_t addr, uint64_t node);
+[[nodiscard]] int vtep_net_remove(struct vtep_net *net, uint32_t addr,
+                                  uint64_t node); /* Return: 0 or -ENOMEM */
 /** vtep_net_set_member() - add @node to the members or remove it. Return: 0 or -ENOMEM. */
-int vtep_net_set_member(struct vtep_net *net, uint64_t node, bool member);
+[[nodiscard]] int vtep_net_set_member(struct vtep_net *net, uint64_t node, bool member);
 struct vtep_net *vtep_net_ref(struct vtep_net *net);
 void vtep_net_unref(struct vtep_net *net); /* NULL is legal */
 /** vtep_net_owner() - Return: key of the node that owns @addr, 0 when nobody does. */

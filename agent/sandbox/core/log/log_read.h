@@ -39,7 +39,7 @@ void log_reader_fini(struct log_reader *r);
  *
  * Return: 0; -ENOENT if there is no log; -errno.
  */
-int log_reader_seek(struct log_reader *r, int64_t since_ns);
+[[nodiscard]] int log_reader_seek(struct log_reader *r, int64_t since_ns);
 
 /**
  * log_reader_seek_back() - go backwards from the end of the log
@@ -48,7 +48,7 @@ int log_reader_seek(struct log_reader *r, int64_t since_ns);
  *
  * Return: as log_reader_seek().
  */
-int log_reader_seek_back(struct log_reader *r, log_record_fn *enough, void *arg);
+[[nodiscard]] int log_reader_seek_back(struct log_reader *r, log_record_fn *enough, void *arg);
 
 /**
  * log_reader_next() - read the next block of records
@@ -58,7 +58,7 @@ int log_reader_seek_back(struct log_reader *r, log_record_fn *enough, void *arg)
  *
  * Return: 0, possibly without any record; LOG_READ_END if there is no more for now; -errno.
  */
-int log_reader_next(struct log_reader *r, log_record_fn *record, void *arg);
+[[nodiscard]] int log_reader_next(struct log_reader *r, log_record_fn *record, void *arg);
 #define LOG_READ_END 1
 
 #endif

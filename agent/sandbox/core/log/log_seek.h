@@ -8,11 +8,11 @@
 
 /** log_open_next() - open the next older file. @n is 0 for the newest, and is advanced.
  * Return: a descriptor; -ENOENT after the oldest; -errno. */
-int log_open_next(int dir, const char *name, unsigned *n);
+[[nodiscard]] int log_open_next(int dir, const char *name, unsigned *n);
 /** log_oldest() - open the oldest file. Return: a descriptor; -ENOENT if there is none; -errno. */
-int log_oldest(int dir, const char *name);
+[[nodiscard]] int log_oldest(int dir, const char *name);
 /** log_younger() - open the file after the open file @fd. Return: a descriptor; -ENOENT if @fd is
  * the newest; -errno. */
-int log_younger(int dir, const char *name, int fd);
+[[nodiscard]] int log_younger(int dir, const char *name, int fd);
 
 #endif

@@ -65,7 +65,8 @@ struct logfile {
  * @dir: descriptor of the bundle, borrowed until logfile_close()
  * Return: 0 or -errno.
  */
-int logfile_open(struct logfile *l, int dir, uint64_t bytes, unsigned files, struct sw_err *err);
+[[nodiscard]] int logfile_open(struct logfile *l, int dir, uint64_t bytes, unsigned files,
+                               struct sw_err *err);
 
 struct logfile_json_options { /* all copied */
     const char *bundle;       /* the path of the bundle */
@@ -81,8 +82,8 @@ struct logfile_json_options { /* all copied */
  *
  * Return: 0; SW_E_INVALID if @o->attrs is too long; -errno.
  */
-int logfile_open_json(struct logfile *l, int dir, const struct logfile_json_options *o,
-                      struct sw_err *err);
+[[nodiscard]] int logfile_open_json(struct logfile *l, int dir,
+                                    const struct logfile_json_options *o, struct sw_err *err);
 
 /** logfile_write() - append one record, or one JSON line for each line in it, starting a new file
  * when the limit is reached. Failures (disk full) lose output, never the container.
@@ -104,6 +105,6 @@ size_t logfile_skip_damage(const uint8_t *p, size_t len);
  * @head: filled when there is one
  * Return: its length in bytes with head and tail; 0: more bytes are needed; -1: no record.
  */
-long logfile_check(const uint8_t *p, size_t len, struct logfile_head *head);
+[[nodiscard]] long logfile_check(const uint8_t *p, size_t len, struct logfile_head *head);
 
 #endif

@@ -26,12 +26,12 @@ operation_fn backup_create;
 
 /** images_save() - add those of the leader's candidates (manager/dispatcher/image/unpublished.h) to the
  * manifest. Return: 0, also if some could not be read; < 0 if the backup cannot continue. */
-int images_save(struct backup *b, struct sw_err *err);
+[[nodiscard]] int images_save(struct backup *b, struct sw_err *err);
 
 /* ---- node_files.c: the hooks and the swarmd.conf of each node ---- */
 
 /** node_files_save() - a node that does not answer keeps the files of the previous backup.
  * Return: 0; SW_E_CANCELED. */
-int node_files_save(struct backup *b, struct sw_err *err);
+[[nodiscard]] int node_files_save(struct backup *b, struct sw_err *err);
 
 #endif

@@ -39,7 +39,7 @@ struct catalog {       /* initialize with zeros */
 };
 
 /** catalog_load() - list the repository, replacing what @c had. Return: 0; the errors of restic.h. */
-int catalog_load(struct catalog *c, struct operation *op, struct sw_err *err);
+[[nodiscard]] int catalog_load(struct catalog *c, struct operation *op, struct sw_err *err);
 void catalog_fini(struct catalog *c);
 /** catalog_add() - add the backup that was just made, whose manifest @text is in the snapshot @id, and
  * cache it. @c has room for one. @id may be short, and is borrowed. */
@@ -48,22 +48,25 @@ void catalog_add(struct catalog *c, const struct operation *op, const char *id, 
 int64_t catalog_next_sequence(const struct catalog *c);
 /** catalog_find() - the backup whose ID begins with @id.
  * Return: its index; SW_E_NOT_FOUND; SW_E_INVALID if @id is ambiguous. */
-int catalog_find(const struct catalog *c, const char *id, struct sw_err *err);
+[[nodiscard]] int catalog_find(const struct catalog *c, const char *id, struct sw_err *err);
 /** catalog_find_or_newest() - the same, but for an empty @id the newest backup, preferably of this cluster. */
-int catalog_find_or_newest(const struct catalog *c, const char *id, struct sw_err *err);
+[[nodiscard]] int catalog_find_or_newest(const struct catalog *c, const char *id,
+                                         struct sw_err *err);
 /** catalog_read() - set @b->manifest, with its ID and the members that are not stored.
  * Return: 0; the errors of restic.h and manifest_decode(). */
-int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *err);
+[[nodiscard]] int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *err);
 /** catalog_read_ahead() - catalog_read() of the backup @i, for a caller that reads all in order. The next
  * ones are downloaded meanwhile, so @op must outlive @c. */
-int catalog_read_ahead(struct catalog *c, size_t i, struct operation *op, struct sw_err *err);
+[[nodiscard]] int catalog_read_ahead(struct catalog *c, size_t i, struct operation *op,
+                                     struct sw_err *err);
 /** catalog_read_contents() - after catalog_read(), add the contents of the node files. Return: as that. */
-int catalog_read_contents(struct catalog_backup *b, struct operation *op, struct sw_err *err);
+[[nodiscard]] int catalog_read_contents(struct catalog_backup *b, struct operation *op,
+                                        struct sw_err *err);
 /** catalog_judge() - read all manifests that can be read, and apply retention_decide() with the
  * request's ClusterID and policy. @out: one entry for each backup, valid as long as @c; release with
  * sw_free(). Return: 0; SW_E_DEADLINE; SW_E_CANCELED. */
-int catalog_judge(struct catalog *c, struct operation *op, struct retention_entry **out,
-                  struct sw_err *err);
+[[nodiscard]] int catalog_judge(struct catalog *c, struct operation *op,
+                                struct retention_entry **out, struct sw_err *err);
 /** catalog_has() - true if @entry, which may be NULL, has an item whose snapshot exists, and
  * that is not known to be damaged. */
 bool catalog_has(const struct catalog *c, const Swarm__V1__ManifestEntry *entry);
@@ -73,7 +76,8 @@ bool catalog_is_copy(const struct catalog *c, const char *snapshot);
 bool catalog_is_damaged(const struct catalog *c, const Swarm__V1__Manifest *manifest);
 /** catalog_resolve() - check that the snapshot of @entry exists, and expand a short ID, as restic 0.14
  * reports it. Return: 0; SW_E_NOT_FOUND. */
-int catalog_resolve(const struct catalog *c, Swarm__V1__ManifestEntry *entry, struct sw_err *err);
+[[nodiscard]] int catalog_resolve(const struct catalog *c, Swarm__V1__ManifestEntry *entry,
+                                  struct sw_err *err);
 /** catalog_trim_cache() - remove the cached manifests that @c does not have. */
 void catalog_trim_cache(const struct catalog *c, const struct operation *op);
 

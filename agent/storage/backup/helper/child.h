@@ -21,11 +21,11 @@ struct child_options { /* borrowed until child_free() */
 };
 
 /** child_start() - @out: returned, release with child_free(). Return: 0; -errno. */
-int child_start(struct child **out, struct operation *op, const struct child_options *o,
-                struct sw_err *err);
+[[nodiscard]] int child_start(struct child **out, struct operation *op,
+                              const struct child_options *o, struct sw_err *err);
 /** child_wait() - Return: the result of run(); SW_E_CANCELED; SW_E_DEADLINE if the child has used no CPU
  * time for the operation's timeout, or with may_be_idle for 12 hours. */
-int child_wait(struct child *c, struct sw_err *err);
+[[nodiscard]] int child_wait(struct child *c, struct sw_err *err);
 /** child_free() - kills a child that still runs. */
 void child_free(struct child *c);
 SW_DEFINE_CLEANUP(child_free, struct child *);
@@ -34,6 +34,7 @@ SW_DEFINE_CLEANUP(child_free, struct child *);
 int64_t child_cpu_ns(pid_t pid);
 
 /** child_run() - child_start() and child_wait(). */
-int child_run(struct operation *op, const struct child_options *o, struct sw_err *err);
+[[nodiscard]] int child_run(struct operation *op, const struct child_options *o,
+                            struct sw_err *err);
 
 #endif

@@ -15,12 +15,13 @@ struct chooser { /* initialize with zeros; it must not move */
 };
 
 /** chooser_load() - list the repository and read every manifest. Return: 0; the errors of restic.h. */
-int chooser_load(struct chooser *c, struct operation *op, struct sw_err *err);
+[[nodiscard]] int chooser_load(struct chooser *c, struct operation *op, struct sw_err *err);
 void chooser_fini(struct chooser *c);
 
 /** choose_manifest() - the backup ID of the request, or else the choice for its volumes or ForCluster.
  * @out: with doubts and notes; returned, release with pb_free().
  * Return: 0; SW_E_NOT_FOUND; SW_E_CORRUPT; the errors of catalog_find() and catalog_read(). */
-int choose_manifest(struct operation *op, Swarm__V1__Manifest **out, struct sw_err *err);
+[[nodiscard]] int choose_manifest(struct operation *op, Swarm__V1__Manifest **out,
+                                  struct sw_err *err);
 
 #endif

@@ -45,7 +45,7 @@ bool diagnostics_says_undecodable(const char *line);
  * Return: -EBUSY if the repository is locked; SW_E_PERMISSION for a wrong password; -ENOSPC if the
  * repository is full; SW_E_FORBIDDEN if the server refuses to delete; SW_E_CORRUPT if data is damaged
  * or missing; otherwise -EIO, which says nothing about the data. */
-int diagnostics_error(struct diagnostics *d, const json_t *key, const char *summary,
-                      struct sw_err *err);
+[[nodiscard]] int diagnostics_error(struct diagnostics *d, const json_t *key, const char *summary,
+                                    struct sw_err *err);
 
 #endif

@@ -30,11 +30,11 @@ struct engine_request { /* all borrowed */
  * Return: 0 if the response was successful and complete; the error class of its status; the error of a
  * callback; SW_E_UNAVAILABLE; SW_E_DEADLINE; SW_E_CANCELED.
  */
-int engine_send(struct operation *op, const struct engine_request *req, json_t **out,
-                struct sw_err *err);
+[[nodiscard]] int engine_send(struct operation *op, const struct engine_request *req, json_t **out,
+                              struct sw_err *err);
 /** engine_call() - engine_send() with JSON in both directions. */
-int engine_call(struct operation *op, const char *method, const char *path, const json_t *body,
-                json_t **out, struct sw_err *err);
+[[nodiscard]] int engine_call(struct operation *op, const char *method, const char *path,
+                              const json_t *body, json_t **out, struct sw_err *err);
 /** engine_escape() - @s percent-encoded for a path or a query. Release with sw_free(). */
 char *engine_escape(const char *s);
 

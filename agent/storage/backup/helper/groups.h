@@ -42,7 +42,7 @@ struct groups_options { /* all borrowed */
 
 /** groups_save() - the names in @plan must be valid. Empty groups are skipped.
  * Return: 0, also if groups have failed; < 0 if the backup cannot continue. */
-int groups_save(const struct groups_options *o, const Swarm__V1__CapturePlan *plan,
-                struct sw_err *err);
+[[nodiscard]] int groups_save(const struct groups_options *o, const Swarm__V1__CapturePlan *plan,
+                              struct sw_err *err);
 
 #endif

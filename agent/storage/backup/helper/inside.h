@@ -13,7 +13,7 @@ struct inside {      /* {0} knows only this machine */
 
 /** inside_load() - ask the leader for the cluster's names and addresses.
  * Return: 0; the errors of engine_call(). */
-int inside_load(struct inside *in, struct operation *op, struct sw_err *err);
+[[nodiscard]] int inside_load(struct inside *in, struct operation *op, struct sw_err *err);
 void inside_fini(struct inside *in);
 /** inside_has() - true if @server, a HOST[:PORT], is or resolves to one of them, or to an address of this
  * machine. False also if it cannot be resolved. Blocks for some seconds at most. */

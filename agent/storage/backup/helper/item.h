@@ -25,21 +25,24 @@
  * Return: 0; ITEM_SOURCE_FAILED if the request failed, with the reason in the member Error of @entry;
  * < 0 if restic failed or the operation was canceled.
  */
-int item_save(struct operation *op, const struct engine_request *source, const char *file,
-              Swarm__V1__ManifestEntry *entry, struct sw_err *err);
+[[nodiscard]] int item_save(struct operation *op, const struct engine_request *source,
+                            const char *file, Swarm__V1__ManifestEntry *entry, struct sw_err *err);
 /** item_save_or_spool() - the same, but a small response goes to @spool, and gets its Snapshot later. */
-int item_save_or_spool(struct spool *spool, const struct engine_request *source, const char *file,
-                       Swarm__V1__ManifestEntry *entry, struct sw_err *err);
+[[nodiscard]] int item_save_or_spool(struct spool *spool, const struct engine_request *source,
+                                     const char *file, Swarm__V1__ManifestEntry *entry,
+                                     struct sw_err *err);
 /** item_save_text() - the same for a string. @tags are separated by commas. Return: 0; < 0. */
-int item_save_text(struct operation *op, const char *text, const char *file, const char *tags,
-                   Swarm__V1__ManifestEntry *entry, struct sw_err *err);
+[[nodiscard]] int item_save_text(struct operation *op, const char *text, const char *file,
+                                 const char *tags, Swarm__V1__ManifestEntry *entry,
+                                 struct sw_err *err);
 
 /** item_verify() - read the item of @entry, as a restore would. Return: 0; SW_E_CORRUPT; the errors of restic.h. */
-int item_verify(struct operation *op, const Swarm__V1__ManifestEntry *entry, struct sw_err *err);
+[[nodiscard]] int item_verify(struct operation *op, const Swarm__V1__ManifestEntry *entry,
+                              struct sw_err *err);
 /** item_restore() - POST the item of @entry to @path. The last bytes are sent only after the length
  * and the digest have been checked. An item of files is converted to an archive, unless
  * the node that stages it can download it (deliver.h). @out and the result: as for engine_send() and item_verify(). */
-int item_restore(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *path,
-                 json_t **out, struct sw_err *err);
+[[nodiscard]] int item_restore(struct operation *op, const Swarm__V1__ManifestEntry *entry,
+                               const char *path, json_t **out, struct sw_err *err);
 
 #endif

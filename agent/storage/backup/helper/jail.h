@@ -38,14 +38,14 @@ struct jail_files { /* borrowed */
  * Return: 0; < 0, after which the process must exit.
  * syscalls: unshare, mount, open_tree, move_mount, mount_setattr, chroot, setrlimit, setpriority
  */
-int jail_enter(const struct operation *op, const struct jail_files *files, pid_t parent,
-               struct sw_err *err);
+[[nodiscard]] int jail_enter(const struct operation *op, const struct jail_files *files,
+                             pid_t parent, struct sw_err *err);
 /** jail_exec() - jail_enter(), and execute restic. @args: NULL-terminated, without the program's name.
  * Return: only on failure. The process must then exit. syscalls: execve */
-int jail_exec(const struct operation *op, const struct jail_files *files, const char *const *args,
-              pid_t parent, struct sw_err *err);
+[[nodiscard]] int jail_exec(const struct operation *op, const struct jail_files *files,
+                            const char *const *args, pid_t parent, struct sw_err *err);
 /** jail_clone_mount() - a detached mount of @m->source with the restrictions of a struct jail_mount.
  * Return: its descriptor, which the caller closes; -errno. */
-int jail_clone_mount(const struct jail_mount *m, bool writable, struct sw_err *err);
+[[nodiscard]] int jail_clone_mount(const struct jail_mount *m, bool writable, struct sw_err *err);
 
 #endif

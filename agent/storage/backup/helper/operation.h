@@ -45,10 +45,11 @@ void operation_progress(struct operation *op, const char *id, const char *status
                         int64_t total);
 /** operation_tick() - send a heartbeat if one is due. Every wait must call it at least once a second.
  * Return: 0; SW_E_CANCELED. */
-int operation_tick(struct operation *op, struct sw_err *err);
+[[nodiscard]] int operation_tick(struct operation *op, struct sw_err *err);
 /** operation_lock() - flock(2) the file @name in the work directory with the flags @how.
  * Return: the descriptor, which the caller closes; -EBUSY with LOCK_NB; SW_E_CANCELED; -errno. */
-int operation_lock(struct operation *op, const char *name, int how, struct sw_err *err);
+[[nodiscard]] int operation_lock(struct operation *op, const char *name, int how,
+                                 struct sw_err *err);
 /** operation_state_key() - the key that encrypts the cluster state: @op->state_key if that is set;
  * the repository's password if that has the form of such a key; otherwise its SHA-256. */
 void operation_state_key(const struct operation *op, char out[SW_UNLOCK_KEY_CHARS + 1]);

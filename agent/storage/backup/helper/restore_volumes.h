@@ -13,7 +13,8 @@
 operation_fn restore_volumes;
 
 /** restore_room_ask() - send @request to the route @path. @answer: returned. Return: as engine_send(). */
-int restore_room_ask(struct operation *op, const char *path, Swarm__V1__RoomRequest *request,
-                     Swarm__V1__RoomReply **answer, struct sw_err *err);
+[[nodiscard]] int restore_room_ask(struct operation *op, const char *path,
+                                   Swarm__V1__RoomRequest *request, Swarm__V1__RoomReply **answer,
+                                   struct sw_err *err);
 
 #endif

@@ -11,9 +11,10 @@
 
 /** volumes_save() - fill Volumes and Excluded of the manifest.
  * Return: 0, also if nodes failed; < 0 if the backup cannot continue. */
-int volumes_save(struct backup *b, struct sw_err *err);
+[[nodiscard]] int volumes_save(struct backup *b, struct sw_err *err);
 /** volumes_survey() - ask the nodes only for their plans, and fill Excluded and Warnings of @report.
  * Return: 0; the errors of engine_call(). */
-int volumes_survey(struct operation *op, Swarm__V1__Manifest *report, struct sw_err *err);
+[[nodiscard]] int volumes_survey(struct operation *op, Swarm__V1__Manifest *report,
+                                 struct sw_err *err);
 
 #endif

@@ -35,28 +35,28 @@ bool drbd_fs_usage(const struct drbd_device *d, struct drbd_fs_usage *out);
 
 /** drbd_fs_format() - create a file system of @bytes, with the files of the directory @from unless that
  * is NULL. It is synced and not mounted afterwards. @grows: lay it out for a much larger size. */
-int drbd_fs_format(const struct drbd_device *d, uint64_t bytes, bool grows, const char *from,
-                   struct sw_err *err);
+[[nodiscard]] int drbd_fs_format(const struct drbd_device *d, uint64_t bytes, bool grows,
+                                 const char *from, struct sw_err *err);
 /** drbd_fs_mount() - replay the journal, check the file system if it has had an error, and mount it.
  * @repair: check all of it, and make also those corrections that can lose files. Without it, the need for
  * one is SW_E_CORRUPT. */
-int drbd_fs_mount(const struct drbd_device *d, bool repair, struct drbd_fs_mounted *out,
-                  struct sw_err *err);
+[[nodiscard]] int drbd_fs_mount(const struct drbd_device *d, bool repair,
+                                struct drbd_fs_mounted *out, struct sw_err *err);
 /** drbd_fs_disable_barriers() - remount with "nobarrier", which drbd_fs_mount() sets too. The file system
  * may be in use. */
-int drbd_fs_disable_barriers(const struct drbd_device *d, struct sw_err *err);
+[[nodiscard]] int drbd_fs_disable_barriers(const struct drbd_device *d, struct sw_err *err);
 /** drbd_fs_unmount() - does nothing if it is not mounted. */
-int drbd_fs_unmount(const struct drbd_device *d, struct sw_err *err);
+[[nodiscard]] int drbd_fs_unmount(const struct drbd_device *d, struct sw_err *err);
 /** drbd_fs_grow() - grow the mounted file system to @bytes. */
-int drbd_fs_grow(const struct drbd_device *d, uint64_t bytes, struct sw_err *err);
+[[nodiscard]] int drbd_fs_grow(const struct drbd_device *d, uint64_t bytes, struct sw_err *err);
 /** drbd_fs_copy_out() - copy the volume's files, which nothing may change, into the directory @to, and
  * sync them. */
-int drbd_fs_copy_out(const struct drbd_device *d, const char *to, struct sw_err *err);
+[[nodiscard]] int drbd_fs_copy_out(const struct drbd_device *d, const char *to, struct sw_err *err);
 /** drbd_fs_copy() - the same for any directory @from. @to need not exist. */
-int drbd_fs_copy(const char *from, const char *to, struct sw_err *err);
+[[nodiscard]] int drbd_fs_copy(const char *from, const char *to, struct sw_err *err);
 /** drbd_fs_size_for() - replica_size_for() the files of the directory @from, which is on no replicated volume. */
 uint64_t drbd_fs_size_for(const char *from);
 /** drbd_fs_sync() - sync the file system of @path. */
-int drbd_fs_sync(const char *path, struct sw_err *err);
+[[nodiscard]] int drbd_fs_sync(const char *path, struct sw_err *err);
 
 #endif

@@ -8,6 +8,6 @@
 /** drbd_check_holders() - look for a block device on top of @d, and for another process that has @d or a file
  * below its mount point open. Containers see other paths, and are not found. It reads all of /proc, but
  * does not touch the volume. Return: 0; -EBUSY, with a text that names the holder. */
-int drbd_check_holders(const struct drbd_device *d, struct sw_err *err);
+[[nodiscard]] int drbd_check_holders(const struct drbd_device *d, struct sw_err *err);
 
 #endif

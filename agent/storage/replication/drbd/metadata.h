@@ -14,12 +14,13 @@
 
 /** drbd_read_generation() - the current UUID of the copy in the directory @dir, and its bitmap UUID, which
  * is the former current one if it has continued without the peer's disk. Both are without the role's bit. */
-int drbd_read_generation(const char *dir, uint64_t *generation, uint64_t *parent,
-                         struct sw_err *err);
+[[nodiscard]] int drbd_read_generation(const char *dir, uint64_t *generation, uint64_t *parent,
+                                       struct sw_err *err);
 
 /** drbd_visit_marked() - call @visit for each block that the stored bitmap marks, in ascending order. DRBD
  * stores it when a comparison or a connection ends. A negative result of @visit ends the call. */
-int drbd_visit_marked(const char *dir, int (*visit)(void *arg, uint64_t block, struct sw_err *err),
-                      void *arg, struct sw_err *err);
+[[nodiscard]] int drbd_visit_marked(const char *dir,
+                                    int (*visit)(void *arg, uint64_t block, struct sw_err *err),
+                                    void *arg, struct sw_err *err);
 
 #endif

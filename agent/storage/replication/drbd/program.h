@@ -23,13 +23,13 @@ bool program_exists(const char *name);
  * Return: 0; SW_E_INTERNAL with the end of its output; SW_E_NOT_FOUND; SW_E_DEADLINE; -errno.
  * syscalls: those of sw_run()
  */
-int program_run(const char *const *args, int input, unsigned timeout_s, int max_ok,
-                struct sw_err *err);
+[[nodiscard]] int program_run(const char *const *args, int input, unsigned timeout_s, int max_ok,
+                              struct sw_err *err);
 /** program_run_status() - the same, and set @exit_status if the program has exited, also with an error. */
-int program_run_status(const char *const *args, int input, unsigned timeout_s, int max_ok,
-                       int *exit_status, struct sw_err *err);
+[[nodiscard]] int program_run_status(const char *const *args, int input, unsigned timeout_s,
+                                     int max_ok, int *exit_status, struct sw_err *err);
 /** program_read() - like program_run(), and append its standard output, of at most 1 MiB, to @out. */
-int program_read(const char *const *args, unsigned timeout_s, struct sw_buf *out,
-                 struct sw_err *err);
+[[nodiscard]] int program_read(const char *const *args, unsigned timeout_s, struct sw_buf *out,
+                               struct sw_err *err);
 
 #endif

@@ -34,7 +34,7 @@ struct drbd_status {
 
 /** drbd_status_read() - append /proc/drbd to @text; nothing if the module is not loaded. It does not
  * wait for any I/O, so the event loop may call it. Return: 0; -errno. */
-int drbd_status_read(struct sw_buf *text, struct sw_err *err);
+[[nodiscard]] int drbd_status_read(struct sw_buf *text, struct sw_err *err);
 
 /** drbd_status_next() - parse the next device in *@text, and advance it. Return: false at the end.
  * Source: Linux, drivers/block/drbd/drbd_proc.c. */

@@ -21,18 +21,20 @@ struct plugin_address {
 };
 
 /** plugin_address_unix() - the address of the socket @path. Return: 0; SW_E_UNSUPPORTED. */
-int plugin_address_unix(const char *path, struct plugin_address *out, struct sw_err *err);
+[[nodiscard]] int plugin_address_unix(const char *path, struct plugin_address *out,
+                                      struct sw_err *err);
 /** plugin_decode_spec() - read the content of a .spec file, or of a .json file if @is_json.
  * Return: 0; SW_E_UNSUPPORTED with the reason. */
-int plugin_decode_spec(const char *text, bool is_json, struct plugin_address *out,
-                       struct sw_err *err);
+[[nodiscard]] int plugin_decode_spec(const char *text, bool is_json, struct plugin_address *out,
+                                     struct sw_err *err);
 
 /** plugin_decode_reply() - decode a response with the HTTP status @status. @out: a new object.
  * Return: 0; SW_E_INTERNAL with the plugin's message if it reports an error; SW_E_PROTOCOL. */
-int plugin_decode_reply(int status, const char *body, size_t len, json_t **out, struct sw_err *err);
+[[nodiscard]] int plugin_decode_reply(int status, const char *body, size_t len, json_t **out,
+                                      struct sw_err *err);
 /** plugin_decode_activation() - check the reply to Plugin.Activate. Return: 0 for a volume plugin;
  * SW_E_UNSUPPORTED, naming what it implements instead. */
-int plugin_decode_activation(const json_t *reply, struct sw_err *err);
+[[nodiscard]] int plugin_decode_activation(const json_t *reply, struct sw_err *err);
 /** plugin_decode_is_global() - read the scope in the reply to VolumeDriver.Capabilities. */
 bool plugin_decode_is_global(const json_t *reply);
 /** plugin_decode_mountpoint() - the member "Mountpoint", borrowed; NULL unless it is an absolute path

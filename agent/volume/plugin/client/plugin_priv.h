@@ -47,8 +47,8 @@ void plugin_free(struct plugin *p);
 void plugin_discover(const struct plugins_options *o, struct sw_strs *out);
 /** plugin_locate() - find the socket or spec file of @name. Return: 0; SW_E_NOT_FOUND;
  * SW_E_UNSUPPORTED if it cannot be used. */
-int plugin_locate(const struct plugins_options *o, const char *name, struct plugin_address *out,
-                  struct sw_err *err);
+[[nodiscard]] int plugin_locate(const struct plugins_options *o, const char *name,
+                                struct plugin_address *out, struct sw_err *err);
 
 /* probe.c */
 void plugin_probe(void *arg); /* callback of plugin.next_probe; may free the plugin */

@@ -21,7 +21,7 @@ struct control_certificate { /* all copied */
 
 /** control_certificate() - make the change, again if it loses a race with the planner.
  * Return: 0, and @done will run; the errors of commands.h. */
-int control_certificate(struct control *c, const struct control_certificate *change,
-                        control_done *done, void *arg, struct sw_err *err);
+[[nodiscard]] int control_certificate(struct control *c, const struct control_certificate *change,
+                                      control_done *done, void *arg, struct sw_err *err);
 
 #endif

@@ -8,8 +8,8 @@
 /** control_https_set() - replace the settings with @next (owned), and create, update or remove the
  * proxy's service in the same transaction. It fails with SW_E_SEQUENCE if another request changes
  * the settings meanwhile, and like a service's creation if a port is taken. */
-int control_https_set(struct control *c, Swarm__V1__HttpsSettings *next, control_done *done,
-                      void *arg, struct sw_err *err);
+[[nodiscard]] int control_https_set(struct control *c, Swarm__V1__HttpsSettings *next,
+                                    control_done *done, void *arg, struct sw_err *err);
 
 /** control_https_resize() - add an update of the proxy's service to @x if it is too small for
  * @n_backends. */

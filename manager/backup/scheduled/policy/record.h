@@ -32,11 +32,11 @@ void backup_record_schedule(const struct view *v, const Swarm__V1__SnapshotSched
                             const Swarm__V1__Manifest *survey, struct txn *x);
 /** backup_check_new_key() - check that the password may be replaced now.
  * Return: 0; SW_E_CONFLICT during a volume restore. */
-int backup_check_new_key(const struct view *v, struct sw_err *err);
+[[nodiscard]] int backup_check_new_key(const struct view *v, struct sw_err *err);
 /** backup_record_new_key() - store a copy of @s, which is the schedule with a new password.
  * Return: as backup_check_new_key(). */
-int backup_record_new_key(const struct view *v, const Swarm__V1__SnapshotSchedule *s, struct txn *x,
-                          struct sw_err *err);
+[[nodiscard]] int backup_record_new_key(const struct view *v, const Swarm__V1__SnapshotSchedule *s,
+                                        struct txn *x, struct sw_err *err);
 /** backup_record_removal() - delete the schedule and all records. */
 void backup_record_removal(const struct view *v, struct txn *x);
 

@@ -32,8 +32,8 @@ bool backup_same_repository(const Swarm__V1__SnapshotSchedule *a,
  *
  * Return: 0; SW_E_INVALID; SW_E_NOT_FOUND if there is neither a schedule nor a repository.
  */
-int backup_schedule_merge(const Swarm__V1__SnapshotSchedule *old, json_t *body,
-                          const char *password, int64_t now_ns, Swarm__V1__SnapshotSchedule **out,
-                          struct sw_err *err);
+[[nodiscard]] int backup_schedule_merge(const Swarm__V1__SnapshotSchedule *old, json_t *body,
+                                        const char *password, int64_t now_ns,
+                                        Swarm__V1__SnapshotSchedule **out, struct sw_err *err);
 
 #endif

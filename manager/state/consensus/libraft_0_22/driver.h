@@ -62,7 +62,7 @@ static inline bool cons_driver_is_stopped(const struct consensus *c)
 /* step.c */
 /** cons_driver_step() - pass @event to the core and carry out the result. Return: 0, or the code
  * with which the core refused the event. Nothing has changed then. */
-int cons_driver_step(struct consensus *c, struct raft_event *event);
+[[nodiscard]] int cons_driver_step(struct consensus *c, struct raft_event *event);
 /** cons_driver_notify() - the same for an event that the core must accept; a refusal is fatal.
  * It does nothing once the driver is stopped. */
 void cons_driver_notify(struct consensus *c, struct raft_event *event);

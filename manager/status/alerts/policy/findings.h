@@ -36,7 +36,7 @@ void alert_findings_free(struct alert_findings *f); /* NULL is legal */
  *
  * Return: 0; ALERT_FINDINGS_MORE if another slice is needed.
  */
-int alert_findings_update(struct alert_findings *f, int64_t now_ms, struct alert_input *out,
-                          int64_t *due_ms);
+[[nodiscard]] int alert_findings_update(struct alert_findings *f, int64_t now_ms,
+                                        struct alert_input *out, int64_t *due_ms);
 
 #endif

@@ -25,11 +25,12 @@ struct attributes_totals {
 /** attributes_record() - walk @directory, without the file systems that are mounted in it, and write
  * the file @path. With a NULL @path it only counts. Files that vanish meanwhile are skipped.
  * Return: 0; -errno; the errors of child_wait(). */
-int attributes_record(struct operation *op, const struct jail_mount *directory, const char *path,
-                      struct attributes_totals *totals, struct sw_err *err);
+[[nodiscard]] int attributes_record(struct operation *op, const struct jail_mount *directory,
+                                    const char *path, struct attributes_totals *totals,
+                                    struct sw_err *err);
 /** attributes_apply() - apply the file @path to @directory, which restic has restored. Lines about files
  * that it does not have are skipped. Return: 0; SW_E_CORRUPT; -errno; the errors of child_wait(). */
-int attributes_apply(struct operation *op, const char *directory, const char *path,
-                     struct sw_err *err);
+[[nodiscard]] int attributes_apply(struct operation *op, const char *directory, const char *path,
+                                   struct sw_err *err);
 
 #endif

@@ -15,16 +15,16 @@
 
 /** deliver_files() - item_restore() for an item of files. The parameters "path" in the query of @path
  * select some of them. Return: as item_restore(); SW_E_CONFLICT if this node has no room for them. */
-int deliver_files(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *path,
-                  json_t **out, struct sw_err *err);
+[[nodiscard]] int deliver_files(struct operation *op, const Swarm__V1__ManifestEntry *entry,
+                                const char *path, json_t **out, struct sw_err *err);
 /** deliver_check() - check that the item of @entry can reach the node in @route, which begins with "/nodes/ID/".
  * A node that would run restic downloads a small file to show it. Return: 0; SW_E_CONFLICT if the item would have
  * to pass through this node's disk, and does not fit; the errors of engine_call() and direct_call(). */
-int deliver_check(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *route,
-                  struct sw_err *err);
+[[nodiscard]] int deliver_check(struct operation *op, const Swarm__V1__ManifestEntry *entry,
+                                const char *route, struct sw_err *err);
 /** deliver_verify_files() - item_verify() for an item of files. */
-int deliver_verify_files(struct operation *op, const Swarm__V1__ManifestEntry *entry,
-                         struct sw_err *err);
+[[nodiscard]] int deliver_verify_files(struct operation *op, const Swarm__V1__ManifestEntry *entry,
+                                       struct sw_err *err);
 /**
  * deliver_prefetch() - download an archive, if that is faster and there is plenty of room
  * @path:    the route that will receive it; NULL if there is none
@@ -33,7 +33,8 @@ int deliver_verify_files(struct operation *op, const Swarm__V1__ManifestEntry *e
  *
  * Return: 0; DELIVER_SKIPPED; the errors of restic.h.
  */
-int deliver_prefetch(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *path,
-                     struct scratch *scratch, int *fd, struct sw_err *err);
+[[nodiscard]] int deliver_prefetch(struct operation *op, const Swarm__V1__ManifestEntry *entry,
+                                   const char *path, struct scratch *scratch, int *fd,
+                                   struct sw_err *err);
 
 #endif

@@ -15,10 +15,11 @@ bool direct_is_possible(const struct operation *op, const json_t *node, const ch
  *
  * Return: 0; the error of the node's operation; the errors of engine_send().
  */
-int direct_call(struct operation *op, const char *path, Swarm__V1__BackupRequest *request,
-                json_t **result, struct sw_err *err);
+[[nodiscard]] int direct_call(struct operation *op, const char *path,
+                              Swarm__V1__BackupRequest *request, json_t **result,
+                              struct sw_err *err);
 /** direct_send() - likewise for any request whose response has the lines of common/backup/line.h. */
-int direct_send(struct operation *op, struct engine_request req, json_t **result,
-                struct sw_err *err);
+[[nodiscard]] int direct_send(struct operation *op, struct engine_request req, json_t **result,
+                              struct sw_err *err);
 
 #endif

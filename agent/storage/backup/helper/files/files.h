@@ -36,11 +36,11 @@ struct files_target {                    /* all borrowed */
 
 /** files_restore() - restore the item of @entry.
  * Return: 0; SW_E_CORRUPT if it differs from the manifest; the errors of restic.h and attributes.h. */
-int files_restore(struct operation *op, const Swarm__V1__ManifestEntry *entry,
-                  const struct files_target *target, struct sw_err *err);
+[[nodiscard]] int files_restore(struct operation *op, const Swarm__V1__ManifestEntry *entry,
+                                const struct files_target *target, struct sw_err *err);
 /** files_read_through() - read all data of the item of @entry without storing it. This waits for each
  * chunk in turn. Return: as files_restore(). */
-int files_read_through(struct operation *op, const Swarm__V1__ManifestEntry *entry,
-                       struct sw_err *err);
+[[nodiscard]] int files_read_through(struct operation *op, const Swarm__V1__ManifestEntry *entry,
+                                     struct sw_err *err);
 
 #endif

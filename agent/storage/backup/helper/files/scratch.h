@@ -16,7 +16,7 @@ struct scratch { /* initialize with zeros */
 };
 
 /** scratch_init() - create it. Return: 0; SW_E_CANCELED; -errno. Call scratch_fini() in any case. */
-int scratch_init(struct scratch *s, struct operation *op, struct sw_err *err);
+[[nodiscard]] int scratch_init(struct scratch *s, struct operation *op, struct sw_err *err);
 /** scratch_fini() - remove it with its files. */
 void scratch_fini(struct scratch *s);
 /** scratch_room() - the bytes that can be written without using the part of the disk that is left to

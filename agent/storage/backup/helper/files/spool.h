@@ -25,7 +25,7 @@ bool spool_add(struct spool *s, const char *name, const struct sw_buf *data,
 /** spool_is_filled() - true if it should be flushed before more is added. */
 bool spool_is_filled(const struct spool *s);
 /** spool_flush() - store the files, if there are any, and begin anew. Return: the errors of restic.h. */
-int spool_flush(struct spool *s, struct sw_err *err);
+[[nodiscard]] int spool_flush(struct spool *s, struct sw_err *err);
 void spool_fini(struct spool *s);
 
 #endif

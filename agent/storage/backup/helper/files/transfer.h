@@ -31,11 +31,12 @@ struct transfer_result {
 
 /** transfer_save() - store the mounts under their targets, in a new snapshot with the tag for data. Files
  * that vanish meanwhile are left out; any other that cannot be read is an error. */
-int transfer_save(struct operation *op, const struct transfer_options *o,
-                  struct transfer_result *out, struct sw_err *err);
+[[nodiscard]] int transfer_save(struct operation *op, const struct transfer_options *o,
+                                struct transfer_result *out, struct sw_err *err);
 /** transfer_restore() - restore the absolute @paths of @snapshot below @target, a path in restic's root
  * directory. It is no error if the snapshot lacks them. Extended attributes are not restored. */
-int transfer_restore(struct operation *op, const struct transfer_options *o, const char *snapshot,
-                     const struct sw_strs *paths, const char *target, struct sw_err *err);
+[[nodiscard]] int transfer_restore(struct operation *op, const struct transfer_options *o,
+                                   const char *snapshot, const struct sw_strs *paths,
+                                   const char *target, struct sw_err *err);
 
 #endif

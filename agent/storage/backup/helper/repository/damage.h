@@ -17,7 +17,7 @@ bool damage_is_known(const struct operation *op);
 bool damage_is_in_snapshot(const struct operation *op, const char *snapshot);
 /** damage_check() - check that the repository has all that its snapshots need, without reading the data.
  * Return: 0; the errors of restic.h if that cannot be found out. */
-int damage_check(struct operation *op, struct catalog *c, struct sw_err *err);
+[[nodiscard]] int damage_check(struct operation *op, struct catalog *c, struct sw_err *err);
 /** damage_check_part() - the same, and read the part CheckPart of the data. */
 operation_fn damage_check_part;
 /** damage_suspect() - record that restic has met damaged data, for the reason @text. */
@@ -25,7 +25,7 @@ void damage_suspect(struct operation *op, const char *text);
 /** damage_repair() - repair the repository if it needs that, or if lost data is back.
  * A failure is recorded, and the next backup
  * tries again. Return: 0; SW_E_CANCELED. */
-int damage_repair(struct operation *op, struct sw_err *err);
+[[nodiscard]] int damage_repair(struct operation *op, struct sw_err *err);
 /** damage_prevent_reuse() - mark the entries of @previous, which may be NULL, as damaged if a new backup
  * must not repeat them. */
 void damage_prevent_reuse(const struct operation *op, Swarm__V1__Manifest *previous);

@@ -13,7 +13,8 @@
 
 /** extract_volumes() - copy the items that the reduced manifest @m has in @snapshot. Load @c again to see it.
  * Return: 0; EXTRACT_NOT_SHARED if the snapshot has nothing else; < 0. */
-int extract_volumes(struct operation *op, const struct catalog *c, const Swarm__V1__Manifest *m,
-                    const char *snapshot, struct sw_err *err);
+[[nodiscard]] int extract_volumes(struct operation *op, const struct catalog *c,
+                                  const Swarm__V1__Manifest *m, const char *snapshot,
+                                  struct sw_err *err);
 
 #endif

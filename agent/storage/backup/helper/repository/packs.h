@@ -11,6 +11,6 @@
 
 /** packs_remove() - remove the packs @ids, if any, and rebuild the index.
  * Return: 0; the errors of restic.h; SW_E_FORBIDDEN if the server refuses to delete one. */
-int packs_remove(struct operation *op, const struct sw_strs *ids, struct sw_err *err);
+[[nodiscard]] int packs_remove(struct operation *op, const struct sw_strs *ids, struct sw_err *err);
 
 #endif

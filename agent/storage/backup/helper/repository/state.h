@@ -10,12 +10,15 @@
 #include "agent/storage/backup/helper/catalog.h"
 
 /** state_save() - store the cluster state, and make it the item of @entry. Return: 0; < 0. */
-int state_save(struct operation *op, Swarm__V1__ManifestEntry *entry, struct sw_err *err);
+[[nodiscard]] int state_save(struct operation *op, Swarm__V1__ManifestEntry *entry,
+                             struct sw_err *err);
 /** state_store_key() - store the key of the current password, unless @c has it. @c may be NULL.
  * Return: 0; the errors of restic.h. */
-int state_store_key(struct operation *op, const struct catalog *c, struct sw_err *err);
+[[nodiscard]] int state_store_key(struct operation *op, const struct catalog *c,
+                                  struct sw_err *err);
 /** state_open() - read the item of @entry and decrypt it. operation_state_key() then gives the key that
  * has done so. Return: 0; SW_E_CORRUPT; SW_E_UNAUTHORIZED if no key opens it; the errors of restic.h. */
-int state_open(struct operation *op, const Swarm__V1__ManifestEntry *entry, struct sw_err *err);
+[[nodiscard]] int state_open(struct operation *op, const Swarm__V1__ManifestEntry *entry,
+                             struct sw_err *err);
 
 #endif
