@@ -145,8 +145,8 @@ int folder_read_ignore(const char *dir, const char *name, struct sw_strs *out, b
         r = sw_err_set(err, SW_E_INVALID, "larger than %u KB", DOCKERFILE_MAX / 1024);
     if (r == 0)
         r = sw_ignore_parse(&rules, &text, err);
-    if (r == 0)
-        sw_ignore_lines(rules, out);
+    if (r == 0 && sw_ignore_lines(rules, out) < 0)
+        r = sw_err_set(err, -ENOMEM, "list its patterns");
     sw_ignore_free(rules);
     return r < 0 ? sw_err_wrap(err, "%s", name) : 0;
 }
