@@ -39,7 +39,8 @@ def test_old_data_with_a_fault_violates_no_guarantee():
 def test_random_walks_violate_no_guarantee():
     check("--faults 6 --replacements 3 --walks 20000")
     check("--faults 4 --set-backs 3 --walks 20000")
-    for option in ("--set-backs 2", "--restore"):  # README.md of the checker says why not both
+    check("--faults 4 --replacements 2 --set-backs 2 --restore --walks 20000")
+    for option in ("--set-backs 2", "--restore"):
         check(f"--faults 4 --replacements 2 --corruptions 1 --comparisons 3 --old-data {option} --walks 20000")
 
 

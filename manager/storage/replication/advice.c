@@ -60,6 +60,7 @@ static void advise_on_unavailable(const struct review *w, const struct replica_i
     const Swarm__V1__ReplicaReport *copy = awaits_standby ? in->standby : in->primary;
     const char *hostname = awaits_standby ? record->standby_hostname : record->primary_hostname;
     const Swarm__V1__ReplicaReport__Status status = replica_status(c, copy);
+    const struct view_node *unreported = view_node(w->r->view, w->r->unreported.node);
 
     if (is_down(w, c->primary) ||
         (is_down(w, c->standby) &&
@@ -67,6 +68,10 @@ static void advise_on_unavailable(const struct review *w, const struct replica_i
           (c->state != REPLICA_STATE(SINGLE) &&
            !replicated_volume_is_confirmed(w->r->view, record))))) {
         advise_on_lost_node(w, in, out);
+    } else if (!replicated_volume_is_confirmed(w->r->view, record) && unreported != nullptr &&
+               volume_node_is_down(unreported)) {
+        sw_buf_printf(out, "start %s; if it is gone for good, run \"swarm node rm %s\"",
+                      view_node_name(unreported), view_node_name(unreported));
     } else if (record->damaged) {
         sw_buf_printf(out, "run \"swarm volume repair %s\", which can lose files, or " RESTORE,
                       w->volume->name, w->volume->name);

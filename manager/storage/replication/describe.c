@@ -54,6 +54,11 @@ static struct side side_of(const struct review *w, uint64_t node, const char *ho
                           replica_is_diverged(w->record->config, copy) };
 }
 
+static bool has_image(const struct side *s)
+{
+    return s->copy != nullptr && s->copy->image_bytes != 0;
+}
+
 /* Return: true if something is wrong with @s, which is then appended to @out. */
 static bool add_fault(const struct side *s, struct sw_buf *out)
 {
@@ -99,9 +104,12 @@ static enum sw_task_reason explain_unavailable(const struct review *w, const str
         reason = SW_REASON_REPLICA_PLANNED;
         sw_buf_puts(out, SW_TASK_REPLICA_CREATING);
     } else if (!replicated_volume_is_confirmed(w->r->view, w->record)) {
-        sw_buf_printf(out, "the swarm was restored, and %s has not reported its copy since",
-                      (primary->copy == NULL || primary->copy->image_bytes == 0 ? primary : standby)
-                          ->hostname);
+        if (has_image(primary) && (state == REPLICA_STATE(SINGLE) || has_image(standby)) &&
+            w->why.len > 0)
+            sw_buf_puts(out, sw_buf_str(&w->why));
+        else
+            sw_buf_printf(out, "the swarm was restored, and %s has not reported its copy since",
+                          (has_image(primary) ? standby : primary)->hostname);
     } else if (state == REPLICA_STATE(RECOVERING)) {
         const bool compared = primary->status == REPLICA_STATUS(EXAMINED) &&
                               standby->status == REPLICA_STATUS(EXAMINED);

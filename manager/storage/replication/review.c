@@ -346,8 +346,11 @@ static void confirm(struct review *w)
     (void)follow_rejoin(w, &c->standby);
     in = (struct replica_input){ .primary = report_in_role(w, c->primary),
                                  .standby = report_in_role(w, c->standby) };
-    if (!replica_confirm(c, &in, c->state <= REPLICA_STATE(CREATING) && may_create_again(w)))
+    if (!replica_confirm(c, &in,
+                         c->state <= REPLICA_STATE(CREATING) ? may_create_again(w)
+                                                             : plan_all_reported(w)))
         return;
+    sw_buf_clear(&w->why);
     c->confirmed_ns = SW_MAX(c->confirmed_ns + 1, (uint64_t)w->r->now_ns);
     record->restored_ns = view_cluster(w->r->view)->restored_ns;
     record->move_to = 0;

@@ -431,6 +431,20 @@ static bool has_copy(const Swarm__V1__ReplicaReport *report)
     return report != NULL && report->image_bytes != 0;
 }
 
+/* After a restart, a copy stays down until the record is confirmed. So one that is mounted or connected has
+ * been running since it stored its configuration, and its disk was not set back. */
+static bool has_kept_running(const Swarm__V1__ReplicaReport *report)
+{
+    return report->total_bytes != 0 || report->connected;
+}
+
+/* Return: true if @report shows that its node has stored no newer configuration, or if every node that
+ * could have used one has reported. */
+static bool confirms(const Swarm__V1__ReplicaReport *report, bool all_reported)
+{
+    return has_copy(report) && (all_reported || has_kept_running(report));
+}
+
 /* Rule 11: in these states, the next restore may hear only from the primary. */
 static void skip_epochs(Swarm__V1__ReplicaConfig *c)
 {
@@ -446,8 +460,8 @@ bool replica_confirm(Swarm__V1__ReplicaConfig *c, const struct replica_input *in
         if (!all_reported)
             return false;
         (void)enter(c, REPLICA_STATE(PENDING));
-    } else if (!has_copy(in->primary) ||
-               (c->state != REPLICA_STATE(SINGLE) && !has_copy(in->standby))) {
+    } else if (!confirms(in->primary, all_reported) ||
+               (c->state != REPLICA_STATE(SINGLE) && !confirms(in->standby, all_reported))) {
         return false;
     }
     skip_epochs(c);

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the commands that messages about replicated volumes advise, as integration/test_remedies.py does for others."""
+import contextlib
 import re
 from concurrent.futures import ThreadPoolExecutor
 
 from drbd_host import THIRD, wait_for
-from drbd_ledger import SERVICE, VOLUME, container
+from drbd_ledger import APPEND, SERVICE, VOLUME, container
 from drbd_node import IMAGES, STATE
 from drbd_scenario import Scenarios, corrupt_standby, damage_file_system, findings, problem, snapshot_before_commits
 from helpers.remedies import command, find, label, problem_text
@@ -278,30 +279,38 @@ def remedy_restores_a_damaged_volume(c, db):
     db.volume_id = c.volume(VOLUME)["ID"]
 
 
+@contextlib.contextmanager
 def let_copies_diverge(c, db):
-    """Restores the cluster state from before the promotion of a stale copy. Returns the primary and that node."""
+    """Restores the cluster state from before the promotion of a stale copy. Yields the primary and that node.
+
+    The primary is cut off, and keeps its copy mounted. After a restart it would wait for the other node's report.
+    The clients stay paused, so that it takes no commit meanwhile."""
+    def commit_on_standby():
+        with contextlib.suppress(OSError):
+            db.commit(standby, APPEND)
+            return True
+
     primary, standby = db.deploy("16M")
     state = f"{primary.disk}.state"
     with db.paused():
         standby.shut_down()
         c.wait_state(VOLUME, "single", primary)
         key = c.swarm("backup", state)
-        primary.cut_power()
+        c.isolate(primary)
         c.boot(standby)
         promote(c, standby, "if it is gone for good")
-    db.wait_commits(standby)
-    standby.cut_power()
-    c.swarm("leave", "--force")
-    c.swarm("restore", state, text=key)
-    return primary, standby
+        wait_for("a commit on the promoted copy", commit_on_standby)
+        standby.cut_power()
+        c.swarm("leave", "--force")
+        c.swarm("restore", state, text=key)
+        c.partition()
+        c.wait_state(VOLUME, "single", primary)
+        yield primary, standby
 
 
 @scenario
 def remedies_promote_a_stale_and_a_diverged_copy(c, db):
-    primary, diverged = let_copies_diverge(c, db)
-    with db.paused():
-        c.boot(primary)
-        c.wait_state(VOLUME, "single", primary)
+    with let_copies_diverge(c, db) as (_, diverged):
         c.boot(diverged)
         c.swarm(*command(problem(c, "volume-conflict"), "volume promote", NODE=diverged.name))
         c.wait_state(VOLUME, primary=diverged)
@@ -309,10 +318,9 @@ def remedies_promote_a_stale_and_a_diverged_copy(c, db):
 
 @scenario
 def remedy_overwrites_a_diverged_copy(c, db):
-    primary, diverged = let_copies_diverge(c, db)
-    c.boot(primary)
+    with let_copies_diverge(c, db) as (primary, diverged):
+        db.commits = [commit for commit in db.commits if commit.node is primary]
     db.wait_commits(primary)
-    db.commits = [commit for commit in db.commits if commit.node is primary]
     c.boot(diverged)
     c.swarm(*command(problem(c, "volume-conflict"), "volume promote", NODE=primary.name))
     c.wait_state(VOLUME, primary=primary)

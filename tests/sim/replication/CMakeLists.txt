@@ -15,6 +15,10 @@ endfunction()
 replication_check(check_replication --faults 1)
 replication_check(check_replication_restore --faults 0 --restore)
 replication_check(check_replication_set_back --faults 0 --set-backs 1)
+replication_check(check_replication_primary_set_back_and_restore --faults 2 --set-backs 2 --restore
+                  --history ${CMAKE_CURRENT_SOURCE_DIR}/histories/primary-set-back.txt)
+replication_check(check_replication_standby_set_back_and_restore --faults 2 --set-backs 1 --restore
+                  --history ${CMAKE_CURRENT_SOURCE_DIR}/histories/standby-set-back.txt)
 if(SWARM_SANITIZE)
     set(walks 750)
 else()

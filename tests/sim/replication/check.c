@@ -270,11 +270,48 @@ static bool walk(struct search *search, uint64_t seed, bool liveness)
     return false;
 }
 
+/* ---- a given history ------------------------------------------------------------------------- */
+
+/* Lets the events in the file @path happen to @s. Each line is an event, a comment or empty.
+ * Return: false after printing why that has failed. */
+static bool replay(struct state *s, const char *path)
+{
+    FILE *file = fopen(path, "r");
+    const char *violation = nullptr;
+    bool is_possible = true;
+    char line[256];
+
+    if (file == nullptr) {
+        perror(path);
+        return false;
+    }
+    while (is_possible && violation == nullptr && fgets(line, sizeof(line), file) != nullptr) {
+        struct state next;
+        unsigned event;
+
+        line[strcspn(line, "\n")] = '\0';
+        if (line[0] == '\0' || line[0] == '#')
+            continue;
+        event = state_find_event(line);
+        is_possible = event < state_events() && state_allows(s, event) &&
+                      state_apply(&next, s, event, &violation);
+        if (is_possible)
+            *s = print_event(*s, event);
+    }
+    (void)fclose(file);
+    if (!is_possible)
+        printf("%s: the next event, \"%s\", is not possible\n", path, line);
+    else if (violation != nullptr)
+        print_violation(*s, violation);
+    return is_possible && violation == nullptr;
+}
+
 /* ---- options --------------------------------------------------------------------------------- */
 
 struct options {
     uint64_t limits[EVENT_KINDS];
     uint64_t walks, seed;
+    const char *history;
     bool paired, safety, memory, new_leader, old_data;
 };
 
@@ -310,6 +347,8 @@ static bool parse_options(char **argv, struct options *o)
             o->old_data = true;
         else if (strcmp(*argv, "--safety") == 0)
             o->safety = true;
+        else if (strcmp(*argv, "--history") == 0 && argv[1] != nullptr)
+            o->history = *++argv;
         else if (i == SW_ARRAY_LEN(numbers) || *++argv == NULL ||
                  sw_uint_parse(*argv, numbers[i].max, numbers[i].value) < 0)
             return false;
@@ -327,7 +366,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: check_replication [--faults N] [--restore] [--replacements N] "
                         "[--set-backs N [--memory [--new-leader]]]\n    [--corruptions N] "
                         "[--comparisons N] [--old-data] "
-                        "[--walks N [--seed N]] [--paired] [--safety]\n");
+                        "[--walks N [--seed N]] [--paired] [--safety]\n    [--history FILE]\n");
         return 2;
     }
     for (int kind = 0; kind < EVENT_KINDS; kind++)
@@ -336,6 +375,8 @@ int main(int argc, char **argv)
     search.initial.drbd.with_memory = o.memory;
     search.initial.loses_reports = o.new_leader;
     search.initial.stores_old_data = o.old_data;
+    if (o.history != nullptr && !replay(&search.initial, o.history))
+        return 1;
     if (o.walks == 0) {
         ok = explore(&search, !o.safety);
         printf("%zu states\n", search.visited.n);

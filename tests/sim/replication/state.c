@@ -170,6 +170,10 @@ static bool send_report(struct state *s, int n)
                                         .closed_position = (uint8_t)r.closed_kib,
                                         .has_image = s->drbd.files[n].size_mib != 0,
                                         .is_present = true };
+    if (s->unconfirmed) {
+        a->report.is_mounted = s->drbd.kernel[n].mounted;
+        a->report.is_connected = s->drbd.kernel[n].link == REPLICA_CONNECTED;
+    }
     return true;
 }
 
@@ -328,6 +332,8 @@ static const Swarm__V1__ReplicaReport *report_of(const struct state *s, uint64_t
     r->report = (Swarm__V1__ReplicaReport){ .accepted = &r->accepted,
                                             .status = p->status,
                                             .image_bytes = p->has_image,
+                                            .total_bytes = p->is_mounted,
+                                            .connected = p->is_connected,
                                             .paired = p->paired,
                                             .closed = p->closed,
                                             .verified = p->verified,
@@ -690,6 +696,15 @@ static_assert(SW_ARRAY_LEN(events) <= 64, "a set of events is a uint64_t");
 unsigned state_events(void)
 {
     return SW_ARRAY_LEN(events);
+}
+
+unsigned state_find_event(const char *name)
+{
+    unsigned event = 0;
+
+    while (event < state_events() && strcmp(events[event].name, name) != 0)
+        event++;
+    return event;
 }
 
 bool state_allows(const struct state *s, unsigned event)

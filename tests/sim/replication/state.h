@@ -27,7 +27,8 @@ struct packed_report { /* a ReplicaReport */
     uint8_t status, position, marked_blocks;
     bool has_image, is_present;
     uint8_t carried, closed_position;
-    uint8_t unused;
+    bool is_mounted : 1, is_connected : 1; /* only until a restored record is confirmed */
+    uint8_t unused : 6;
 };
 
 struct agent {
@@ -67,6 +68,8 @@ struct state {
 
 /** state_events() - the number of events, at most 64. */
 unsigned state_events(void);
+/** state_find_event() - the event that state_print() calls @name; state_events() if there is none. */
+unsigned state_find_event(const char *name);
 /** state_allows() - false if @s has had all events of the kind of @event, or has no use for it. */
 bool state_allows(const struct state *s, unsigned event);
 /** state_apply() - set @next to @s after @event, which must be allowed. The first state is all zeros, apart

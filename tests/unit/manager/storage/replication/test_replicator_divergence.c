@@ -15,7 +15,23 @@ static void accept_data_of(int node)
     drbd_accept_loss(&w.volumes[0].drbd, node);
 }
 
-/* n1 is promoted and takes writes, and is switched off. Then the record from before is restored, and n0
+static struct drbd_kernel paused[DRBD_NODES];
+
+/* Like a VM that is paused, the node is silent and writes nothing, but its copy stays mounted. After a
+ * restart it could not confirm a restored record while other nodes are off. */
+static void pause_node(int node)
+{
+    paused[node] = w.volumes[0].drbd.kernel[node];
+    world_power(&w, node, false);
+}
+
+static void resume_node(int node, unsigned seconds)
+{
+    w.volumes[0].drbd.kernel[node] = paused[node];
+    power(node, true, seconds);
+}
+
+/* n1 is promoted and takes writes, and is paused. Then the record from before is restored, and n0
  * takes writes. n2 stays off. Return: that record, for pb_free(). */
 static Swarm__V1__ReplicatedVolume *restore_from_before_a_promotion(uint64_t db)
 {
@@ -25,16 +41,16 @@ static Swarm__V1__ReplicatedVolume *restore_from_before_a_promotion(uint64_t db)
     power(1, false, 3);
     assert_volume("data", "single n0 n1");
     backup = pb_clone(record("data"));
-    power(0, false, 3);
-    power(1, true, 3);
+    pause_node(0);
+    power(1, true, 6);
     assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1, 0), 0);
     accept_data_of(1);
     world_run(&w, 10);
     assert_int_equal(runs_on(db), 1);
-    world_power(&w, 1, false);
+    pause_node(1);
     world_restore(&w, "data", backup);
     accept_data_of(0);
-    power(0, true, 15);
+    resume_node(0, 15);
     assert_int_equal(runs_on(db), 0);
     return backup;
 }
@@ -104,7 +120,7 @@ static void second_restore_that_finds_the_promoted_copy_keeps_the_other(void **s
     world_power(&w, 0, false);
     world_restore(&w, "data", backup);
     accept_data_of(1);
-    power(1, true, 15);
+    resume_node(1, 15);
     assert_int_equal(runs_on(db), 1);
     assert_copy_is_kept(0, 30);
     assert_contains(record("data")->degraded, "n0 has a diverged copy");
@@ -300,7 +316,7 @@ static void failover_after_a_promotion_reuses_the_images(void **state)
     assert_int_equal(created_epoch(1), created[1]);
 }
 
-/* n1 is promoted while n0 is off, and becomes protected with n2.
+/* n1 is promoted while n0 is paused, and becomes protected with n2.
  * Return: the record from before, for pb_free(). */
 static Swarm__V1__ReplicatedVolume *promote_and_protect(void)
 {
@@ -308,8 +324,8 @@ static Swarm__V1__ReplicatedVolume *promote_and_protect(void)
 
     power(1, false, 3);
     backup = pb_clone(record("data"));
-    power(0, false, 3);
-    power(1, true, 3);
+    pause_node(0);
+    power(1, true, 6);
     assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1, 0), 0);
     accept_data_of(1);
     world_run(&w, 620);
@@ -324,7 +340,7 @@ static void restore_on_the_former_primary(uint64_t db, const Swarm__V1__Replicat
     world_power(&w, 2, false);
     world_restore(&w, "data", backup);
     accept_data_of(0);
-    power(0, true, 15);
+    resume_node(0, 15);
     assert_int_equal(runs_on(db), 0);
     world_power(&w, 1, true);
     power(2, true, 10);

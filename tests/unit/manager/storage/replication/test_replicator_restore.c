@@ -34,6 +34,69 @@ static void restored_record_waits_for_the_node_that_took_over(void **state)
     assert_int_equal(runs_on(db), 1);
 }
 
+/* The record and the disk of n0 go back to SINGLE on n0. n1 has taken over since, and is cut off. */
+static uint64_t restore_and_set_back_the_former_primary(void)
+{
+    uint64_t db = deploy_db();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = nullptr;
+
+    power(1, false, 3);
+    assert_volume("data", "single n0 n1");
+    backup = pb_clone(record("data"));
+    drbd_snapshot(&w.volumes[0].drbd, 0);
+    power(1, true, 30);
+    power(0, false, 15);
+    assert_int_equal(runs_on(db), 1);
+    drbd_set_back(&w.volumes[0].drbd, 0);
+    world_isolate(&w, 1, true);
+    world_restore(&w, "data", backup);
+    power(0, true, 60);
+    assert_volume("data", "verifying n0 n1");
+    return db;
+}
+
+static void restarted_primary_does_not_confirm_a_restored_record_alone(void **)
+{
+    uint64_t db = restore_and_set_back_the_former_primary();
+
+    assert_contains(record("data")->unavailable, "n1 may have a copy, and has not reported");
+    world_isolate(&w, 1, false);
+    world_run(&w, 60);
+    assert_volume("data", "protected n1 n0");
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void removal_of_the_silent_node_ends_the_wait_of_a_restarted_primary(void **)
+{
+    uint64_t db = deploy_db();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = pb_clone(record("data"));
+
+    for (int n = 0; n < DRBD_NODES; n++)
+        world_power(&w, n, false);
+    world_restore(&w, "data", backup);
+    world_power(&w, 0, true);
+    power(1, true, 60);
+    assert_volume("data", "verifying n0 n1");
+    assert_string_equal(record("data")->next_step,
+                        "start n2; if it is gone for good, run \"swarm node rm n2\"");
+    model_delete(&w.m, w.nodes[2].key);
+    world_run(&w, 60);
+    assert_volume("data", "protected n0 n1");
+    assert_int_equal(runs_on(db), 0);
+}
+
+static void pair_that_has_kept_running_does_not_wait_for_other_nodes(void **)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = nullptr;
+
+    (void)deploy_db();
+    backup = pb_clone(record("data"));
+    world_power(&w, 2, false);
+    world_restore(&w, "data", backup);
+    world_run(&w, 5);
+    assert_volume("data", "protected n0 n1");
+}
+
 /* The second restore needs only the primary's report, which shows nothing of the first one. */
 static void standby_gets_no_epoch_that_the_next_restore_would_miss(void **state)
 {
@@ -325,6 +388,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(restored_record_waits_for_the_node_that_took_over),
+        TEST(restarted_primary_does_not_confirm_a_restored_record_alone),
+        TEST(removal_of_the_silent_node_ends_the_wait_of_a_restarted_primary),
+        TEST(pair_that_has_kept_running_does_not_wait_for_other_nodes),
         TEST(standby_gets_no_epoch_that_the_next_restore_would_miss),
         TEST(restored_move_of_one_volume_causes_no_writes_for_another),
         TEST(volume_that_the_backup_lacks_is_adopted),
