@@ -66,32 +66,9 @@ static void capital(json_t *context, const char *key, const json_t *from, const 
     js_set_str(context, key, sw_buf_str(&b));
 }
 
-static const char node_template[] =
-    "ID:\t\t\t{{.ID}}\n"
-    "{{- if .Name}}\nName:\t\t\t{{.Name}}{{end}}\n"
-    "{{- if .Labels}}\nLabels:{{range $k, $v := .Labels}}\n - {{$k}}{{if "
-    "$v}}={{$v}}{{end}}{{end}}{{end}}\n"
-    "Hostname:              \t{{.Hostname}}\n"
-    "Joined at:             \t{{.CreatedAt}}\n"
-    "Status:\n"
-    " State:\t\t\t{{.State}}\n"
-    "{{- if .Message}}\n Message:              \t{{.Message}}{{end}}\n"
-    " Availability:         \t{{.Availability}}\n"
-    "{{- if .Addr}}\n Address:\t\t{{.Addr}}{{end}}\n"
-    "{{- if .Problems}}\nProblems:{{range .Problems}}\n - {{.Kind}}, since {{.Since}}: "
-    "{{.Message}}{{end}}{{end}}\n"
-    "{{- if .Manager}}\nManager Status:\n Address:\t\t{{.Manager.Addr}}\n Raft "
-    "Status:\t\t{{.Reachability}}\n"
-    " Leader:\t\t{{if .Manager.Leader}}Yes{{else}}No{{end}}{{end}}\n"
-    "Platform:\n Operating System:\t{{.OS}}\n Architecture:\t\t{{.Architecture}}\n"
-    "Resources:\n CPUs:\t\t\t{{.CPUs}}\n Memory:\t\t{{.Memory}}\n"
-    "{{- if .Plugins}}\nPlugins:{{range .Plugins}}\n {{.Type}}:\t\t{{.Names}}{{end}}{{end}}\n"
-    "Engine Version:\t\t{{.Engine}}\n"
-    "{{- if .EngineLabels}}\nEngine Labels:{{range $k, $v := .EngineLabels}}\n - {{$k}}{{if "
-    "$v}}={{$v}}{{end}}{{end}}{{end}}\n"
-    "{{- if .TLS}}\nTLS Info:\n TrustRoot:\n{{.TLS.TrustRoot}}\n Issuer "
-    "Subject:\t{{.TLS.CertIssuerSubject}}\n"
-    " Issuer Public Key:\t{{.TLS.CertIssuerPublicKey}}{{end}}\n";
+static const char node_template[] = {
+#embed "node_pretty.tmpl" suffix(, 0)
+};
 
 /* [{Type, Names}], one entry a type in the order of their names. */
 static json_t *plugins(const json_t *node)
