@@ -5,6 +5,7 @@
 
 #include "agent/build/priv.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 
 void caches_release(struct stage_work *w)
 {
@@ -50,7 +51,7 @@ bool cache_is_taken(const struct builds *all, const char *name)
 
 static void add(struct stage_work *w, const char *path, bool alone)
 {
-    w->taken = sw_realloc(w->taken, (w->n_taken + 1) * sizeof(*w->taken));
+    sw_array_grow(w->taken, w->n_taken, 1);
     w->taken[w->n_taken++] = (struct taken){ sw_strdup(path), alone };
 }
 

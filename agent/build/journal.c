@@ -13,6 +13,7 @@
 
 #include "agent/build/priv.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/buf.h"
 #include "common/base/fd.h"
 #include "common/base/map.h"
@@ -35,18 +36,15 @@ void uses_fini(struct uses *u)
 
 int uses_add(struct uses *u, const struct use *one)
 {
-    size_t cap = u->cap > 0 ? 2 * u->cap : 32;
-    struct use *v = u->n == u->cap ? sw_try_realloc(u->v, cap * sizeof(*v)) : u->v;
+    struct use *added;
 
-    if (v == NULL)
+    if (!sw_array_try_reserve(u->v, u->n, u->cap))
         return -ENOMEM;
-    u->cap = u->n == u->cap ? cap : u->cap;
-    u->v = v;
-    v[u->n] = *one;
-    v[u->n].key = sw_strdup(one->key);
-    v[u->n].text = sw_strndup(one->text, TEXT_MAX);
-    sw_text_repair(v[u->n].text); /* truncation may have split a UTF-8 sequence */
-    u->n++;
+    added = &u->v[u->n++];
+    *added = *one;
+    added->key = sw_strdup(one->key);
+    added->text = sw_strndup(one->text, TEXT_MAX);
+    sw_text_repair(added->text); /* truncation may have split a UTF-8 sequence */
     return 0;
 }
 

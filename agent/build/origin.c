@@ -6,6 +6,7 @@
 
 #include "agent/build/priv.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/dockerfile/paths.h"
 
 void origins_fini(struct stage_work *w)
@@ -32,13 +33,10 @@ const struct origin *origin_of(const struct stage_work *w, const char *name)
 
 static void add(struct stage_work *w, const char *name)
 {
-    struct origin *v;
-
     if (origin_of(w, name) != NULL)
         return;
-    v = sw_realloc(w->origins, (w->n_origins + 1) * sizeof(*v));
-    w->origins = v;
-    v[w->n_origins++] = (struct origin){ .name = sw_strdup(name) };
+    sw_array_grow(w->origins, w->n_origins, 1);
+    w->origins[w->n_origins++] = (struct origin){ .name = sw_strdup(name) };
 }
 
 static void add_of_mount(struct stage_work *w, const char *flag)

@@ -21,6 +21,7 @@
 
 #include "agent/sandbox/core/rootfs_features.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/buf.h"
 #include "common/base/fd.h"
 #include "common/base/user_ns.h"
@@ -90,15 +91,8 @@ static bool look_up(const struct merged *in, const char *name, struct stat *st,
 
 static int add(struct changes *c, const char *path, enum change_kind kind)
 {
-    if (c->n == c->cap) {
-        size_t cap = c->cap * 2 + 16;
-        struct change *more = sw_try_realloc(c->list, cap * sizeof(*more));
-
-        if (more == NULL)
-            return -ENOMEM;
-        c->list = more;
-        c->cap = cap;
-    }
+    if (!sw_array_try_reserve(c->list, c->n, c->cap))
+        return -ENOMEM;
     c->list[c->n++] = (struct change){ .path = sw_strdup(path), .kind = kind };
     return 0;
 }

@@ -10,6 +10,7 @@
 
 #include "agent/image/op.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
 
@@ -48,16 +49,13 @@ static void load_fini(struct load *l)
 static int add_file(struct load *l, const char *path, const char *link, struct sw_err *err)
 {
     struct file *f;
-    struct file **grown;
 
     if (l->n_files >= FILES_MAX)
         return sw_err_set(err, SW_E_INVALID, "the archive has more than %u files", FILES_MAX);
-    if ((l->n_files & (l->n_files + 1)) == 0 || l->files == NULL) { /* grow by doubling */
-        grown = sw_try_realloc(l->files, 2 * (l->n_files + 1) * sizeof(*grown));
-        if (grown == NULL)
-            return sw_err_set(err, -ENOMEM, "read archive");
-        l->files = grown;
-    }
+    /* The array grows by doubling. */
+    if ((l->n_files & (l->n_files + 1)) == 0 &&
+        !sw_array_try_grow(l->files, l->n_files, l->n_files + 1))
+        return sw_err_set(err, -ENOMEM, "read archive");
     f = sw_calloc(1, sizeof(*f));
     f->blob.fd = -1;
     l->files[l->n_files++] = f;

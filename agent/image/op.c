@@ -11,6 +11,7 @@
 
 #include "agent/image/unpackers.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/io/work.h"
@@ -155,7 +156,7 @@ void op_found(struct image_op *op, struct image *image, char *const *names, size
 {
     struct op_image *f;
 
-    op->found = sw_realloc(op->found, (op->n_found + 1) * sizeof(*f));
+    sw_array_grow(op->found, op->n_found, 1);
     f = &op->found[op->n_found++];
     *f = (struct op_image){ .image = image };
     for (size_t i = 0; i < n_names; i++)

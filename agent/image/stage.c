@@ -16,6 +16,7 @@
 #include "agent/image/store.h"
 #include "agent/image/unpack/room.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/fd.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
@@ -194,7 +195,7 @@ void stage_blob_keep(struct stage *s, const struct staged_blob *b)
 {
     if (stage_blob_is_kept(s, b->digest))
         return;
-    s->moves = sw_realloc(s->moves, (s->n_moves + 1) * sizeof(*s->moves));
+    sw_array_grow(s->moves, s->n_moves, 1);
     s->moves[s->n_moves].index = b->index;
     strcpy(s->moves[s->n_moves++].digest, b->digest);
 }

@@ -9,6 +9,7 @@
 
 #include "agent/net/net_priv.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
@@ -55,11 +56,10 @@ void net_tell_add_key(struct net *net, const Swarm__V1__NetdEpochReply *e)
 
     if (e->start_key.len != sizeof(made->start_key) || keys_have(d, e->epoch))
         return;
-    made = sw_realloc(d->made, (d->n_made + 1) * sizeof(*made));
-    d->made = made;
-    made[d->n_made] = (struct net_data_key){ .epoch = e->epoch, .suites = e->suites };
-    memcpy(made[d->n_made].start_key, e->start_key.data, e->start_key.len);
-    d->n_made++;
+    sw_array_grow(d->made, d->n_made, 1);
+    made = &d->made[d->n_made++];
+    *made = (struct net_data_key){ .epoch = e->epoch, .suites = e->suites };
+    memcpy(made->start_key, e->start_key.data, e->start_key.len);
 }
 
 /* Keys of epochs that nobody uses any more are of no interest to the managers either. */

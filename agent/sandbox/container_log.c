@@ -18,6 +18,7 @@
 #include "agent/sandbox/core/wire.h"
 #include "agent/sandbox/host.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
 #include "common/io/timer.h"
@@ -55,10 +56,7 @@ static void add_entry(struct container_log *l, const struct logfile_head *h, con
 {
     struct container_log_entry *e;
 
-    if (l->entries_len == l->entries_cap) {
-        l->entries_cap = l->entries_cap != 0 ? 2 * l->entries_cap : 64;
-        l->entries = sw_realloc(l->entries, l->entries_cap * sizeof(*l->entries));
-    }
+    sw_array_reserve(l->entries, l->entries_len, l->entries_cap);
     e = &l->entries[l->entries_len++];
     *e = (struct container_log_entry){ .stream =
                                            h->stream == 2 ? CONTAINER_STDERR : CONTAINER_STDOUT,

@@ -18,6 +18,7 @@
 #include "agent/sandbox/seccomp.h"
 #include "agent/sandbox/skeleton.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/io/file.h"
 #include "common/io/trash.h"
@@ -104,10 +105,7 @@ void host_reap(struct container_host *h, pid_t pid)
 {
     if (pid <= 0 || waitpid(pid, NULL, WNOHANG) != 0)
         return;
-    if (h->ended_len == h->ended_cap) {
-        h->ended_cap = h->ended_cap != 0 ? 2 * h->ended_cap : 16;
-        h->ended = sw_realloc(h->ended, h->ended_cap * sizeof(*h->ended));
-    }
+    sw_array_reserve(h->ended, h->ended_len, h->ended_cap);
     h->ended[h->ended_len++] = pid;
     if (!sw_timer_is_running(&h->reap))
         sw_timer_start(&h->reap, HOST_REAP_MS);

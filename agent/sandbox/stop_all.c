@@ -17,6 +17,7 @@
 #include "agent/sandbox/core/wire.h"
 #include "agent/sandbox/shimlink.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
@@ -55,7 +56,7 @@ static void stop_one(void *arg, int dir, const char *id)
     fd = shimlink_connect(dir);
     if (fd < 0)
         return;
-    h->shims = sw_realloc(h->shims, (h->n + 1) * sizeof(*h->shims));
+    sw_array_grow(h->shims, h->n, 1);
     h->ran++;
     if (ask_to_stop(fd, -1) < 0)
         (void)close(fd); /* kill_rest() kills it later */

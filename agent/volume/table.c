@@ -5,6 +5,7 @@
 
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/time.h"
 #include "common/json/codec.h"
 #include "common/rules/plugin_name.h"
@@ -82,7 +83,7 @@ void volume_table_add(struct volumes *all, struct volume *v, const struct volume
     while (is_at(all, at, driver, name))
         at++;
     *v = (struct volume){ driver, sw_strdup(name) };
-    all->v = sw_realloc(all->v, (all->n + 1) * sizeof(struct volume *));
+    sw_array_grow(all->v, all->n, 1);
     memmove(&all->v[at + 1], &all->v[at], (all->n - at) * sizeof(struct volume *));
     all->v[at] = v;
     all->n++;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/client/url.h"
+#include "common/base/array.h"
 
 struct item *item_add(struct adopt *a, const struct kind *kind, const char *name, json_t *object,
                       const json_t *labels)
@@ -14,7 +15,7 @@ struct item *item_add(struct adopt *a, const struct kind *kind, const char *name
     *it = (struct item){ .kind = kind, .name = cli_strdup(name), .object = json_incref(object) };
     strv_add(&it->other_names, translate_label(labels, "com.docker.stack.namespace"));
     strv_add(&it->other_names, translate_label(labels, "com.docker.compose.project"));
-    a->items = cli_grow(a->items, (a->n_items + 1) * sizeof(struct item *));
+    sw_array_grow(a->items, a->n_items, 1);
     a->items[a->n_items++] = it;
     return it;
 }
@@ -51,7 +52,7 @@ void item_need(const struct adopt *a, struct item *it, const struct kind *kind, 
 
     if (other == NULL)
         return;
-    it->needs = cli_grow(it->needs, (it->n_needs + 1) * sizeof(struct item *));
+    sw_array_grow(it->needs, it->n_needs, 1);
     it->needs[it->n_needs++] = other;
 }
 

@@ -8,6 +8,7 @@
 #include "cli/base/text.h"
 #include "cli/render/human.h"
 #include "cli/render/progress.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 #include "proto/pb.h"
@@ -101,7 +102,7 @@ static void begin(struct display *d, const char *build, const Buildkit__Vertex *
 {
     if ((v->started == NULL && v->completed == NULL) || find(d, v->digest) != NULL)
         return;
-    d->steps = cli_grow(d->steps, (d->n + 1) * sizeof(*d->steps));
+    sw_array_grow(d->steps, d->n, 1);
     d->steps[d->n++] =
         (struct step){ .digest = cli_strdup(v->digest),
                        .name = step_name(build, v->name),

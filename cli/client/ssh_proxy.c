@@ -18,6 +18,7 @@
 #include "cli/client/ssh.h"
 #include "cli/client/ssh_masters.h"
 #include "cli/client/ssh_session.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 
 #define TEMPLATE               "/tmp/swarm-proxy-XXXXXX" /* $TMPDIR may be too long for a socket's path */
@@ -154,7 +155,7 @@ static void serve_plain(struct server *s, int fd)
     for (;; fd = accept_client(s)) {
         if (fd >= 0) {
             s->proxy->shared->status = SSH_NO_STATUS;
-            pids = cli_grow(pids, (n + 1) * sizeof(*pids));
+            sw_array_grow(pids, n, 1);
             pids[n] = ssh_start_plain(&s->target, fd, n >= SHARED_SESSIONS);
             n += pids[n] > 0;
             sw_close_ptr(&fd);

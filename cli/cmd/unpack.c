@@ -9,6 +9,7 @@
 #include "cli/base/text.h"
 #include "cli/client/os.h"
 #include "cli/cmd/pack.h"
+#include "common/base/array.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/tar/tar.h"
@@ -102,10 +103,7 @@ static int clear(int at, const char *name, const struct tar_entry *e, struct sw_
 
 static void remember(struct unpack *u, const char *name, const struct tar_entry *e)
 {
-    if (u->n == u->cap) {
-        u->cap = u->cap * 2 + 16;
-        u->folders = cli_grow(u->folders, u->cap * sizeof(*u->folders));
-    }
+    sw_array_reserve(u->folders, u->n, u->cap);
     u->folders[u->n++] = (struct folder){ cli_strdup(name), (mode_t)e->mode, e->mtime_s };
 }
 

@@ -5,11 +5,12 @@
 
 #include "cli/base/text.h"
 #include "cli/stackfile/compose.h"
+#include "common/base/array.h"
 #include "common/rules/service/project_files.h"
 
 void project_plan_add(struct project_plan *p, struct project_mount m)
 {
-    p->mounts = cli_grow(p->mounts, (p->n_mounts + 1) * sizeof(m));
+    sw_array_grow(p->mounts, p->n_mounts, 1);
     p->mounts[p->n_mounts++] = m;
 }
 

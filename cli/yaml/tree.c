@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/base/parse.h"
@@ -57,10 +58,7 @@ struct yn *yn_bool(bool b, const struct yn *at)
 
 static struct yn_item *add_item(struct yn *n)
 {
-    if (n->n == n->cap) {
-        n->cap = n->cap > 0 ? 2 * n->cap : 8;
-        n->items = cli_grow(n->items, n->cap * sizeof(*n->items));
-    }
+    sw_array_reserve(n->items, n->n, n->cap);
     n->items[n->n] = (struct yn_item){ NULL, NULL };
     return &n->items[n->n++];
 }

@@ -4,13 +4,11 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 
 void sw_strs_take(struct sw_strs *l, char *s)
 {
-    if (l->n + 1 >= l->cap) {
-        l->cap = l->cap > 0 ? 2 * l->cap : 8;
-        l->v = sw_realloc(l->v, l->cap * sizeof(*l->v));
-    }
+    sw_array_reserve(l->v, l->n + 1, l->cap); /* also for the terminating NULL */
     l->v[l->n++] = sw_allocated(s);
     l->v[l->n] = NULL;
 }

@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/dockerfile/dockerfile.h"
@@ -168,7 +169,7 @@ static int add_document(struct instruction *in, const char *written, bool chomp,
         sw_free(name);
         return 0;
     }
-    in->docs = sw_realloc(in->docs, (in->n_docs + 1) * sizeof(*in->docs));
+    sw_array_grow(in->docs, in->n_docs, 1);
     in->docs[in->n_docs++] =
         (struct here_document){ name, NULL, strcmp(name, written) != 0, chomp };
     return 0;
@@ -219,15 +220,8 @@ static int read_document(struct reader *r, struct here_document *doc, struct sw_
 
 static struct instruction *append(struct dockerfile *file)
 {
-    if (file->n == file->cap) {
-        size_t cap = file->cap > 0 ? 2 * file->cap : 32;
-        struct instruction *v = sw_try_realloc(file->v, cap * sizeof(*v));
-
-        if (v == NULL)
-            return NULL;
-        file->v = v;
-        file->cap = cap;
-    }
+    if (!sw_array_try_reserve(file->v, file->n, file->cap))
+        return NULL;
     file->v[file->n] = (struct instruction){ 0 };
     return &file->v[file->n++];
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 
@@ -60,16 +61,14 @@ static bool part_matches(const char *pattern, struct part part)
 
 static int add(struct sw_ignore *g, char *line)
 {
-    struct pattern *v = sw_try_realloc(g->v, (g->n + 1) * sizeof(*v));
     struct path p;
 
-    if (v == NULL)
+    if (!sw_array_try_grow(g->v, g->n, 1))
         return -ENOMEM;
-    g->v = v;
-    v[g->n] = (struct pattern){ .negated = *line == '!' };
+    g->v[g->n] = (struct pattern){ .negated = *line == '!' };
     split(sw_text_trim(line + (*line == '!')), &p);
     for (size_t i = 0; i < p.n; i++)
-        sw_strs_add_n(&v[g->n].parts, p.parts[i].s, p.parts[i].len);
+        sw_strs_add_n(&g->v[g->n].parts, p.parts[i].s, p.parts[i].len);
     g->n++;
     return 0;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 
 #define KEPT_MAX 1024 /* an empty queue keeps no more room than this */
 
@@ -13,12 +14,8 @@ void keys_push(struct keys *k, uint64_t key)
         if (k->head > k->n) {
             memmove(k->v, k->v + k->head, k->n * sizeof(*k->v));
         } else {
-            size_t cap = k->cap != 0 ? k->cap * 2 : 16;
-            uint64_t *grown = sw_realloc(k->v, cap * sizeof(*grown));
-
-            memmove(grown, grown + k->head, k->n * sizeof(*grown));
-            k->v = grown;
-            k->cap = cap;
+            sw_array_reserve(k->v, k->head + k->n, k->cap);
+            memmove(k->v, k->v + k->head, k->n * sizeof(*k->v));
         }
         k->head = 0;
     }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 
 #define BLOCK_MAX 256u /* entries */
 #define BLOCK_MIN 4u   /* the initial capacity of the first block */
@@ -87,11 +88,8 @@ void *sorted_get(const struct sorted *s, uint64_t key)
 
 static bool resize(struct sorted_block *b, uint32_t cap)
 {
-    struct sorted_entry *entries = sw_try_realloc(b->entries, cap * sizeof(*entries));
-
-    if (entries == NULL)
+    if (!sw_array_try_grow(b->entries, cap, 0))
         return false;
-    b->entries = entries;
     b->cap = cap;
     return true;
 }
@@ -101,14 +99,10 @@ static struct sorted_block *insert_block(struct sorted *s, size_t at, uint32_t c
 {
     struct sorted_block b = { 0 };
 
-    if ((s->n_blocks & (s->n_blocks - 1)) == 0) { /* the array doubles at powers of two */
-        size_t n = s->n_blocks > 0 ? 2 * s->n_blocks : 1;
-        struct sorted_block *blocks = sw_try_realloc(s->blocks, n * sizeof(b));
-
-        if (blocks == NULL)
-            return NULL;
-        s->blocks = blocks;
-    }
+    /* The array doubles at powers of two. */
+    if ((s->n_blocks & (s->n_blocks - 1)) == 0 &&
+        !sw_array_try_grow(s->blocks, s->n_blocks, s->n_blocks > 0 ? s->n_blocks : 1))
+        return NULL;
     if (!resize(&b, cap))
         return NULL;
     memmove(&s->blocks[at + 1], &s->blocks[at], (s->n_blocks++ - at) * sizeof(b));

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "manager/view/view_private.h"
 #include "proto/pb.h"
 
@@ -71,10 +72,7 @@ static Swarm__V1__Change *append(struct txn *x)
 {
     Swarm__V1__Change *c;
 
-    if (x->len == x->cap) {
-        x->cap = x->cap != 0 ? x->cap * 2 : 16;
-        x->items = sw_realloc(x->items, x->cap * sizeof(*x->items));
-    }
+    sw_array_reserve(x->items, x->len, x->cap);
     c = pb_new(&swarm__v1__change__descriptor);
     x->items[x->len++] = (struct item){ c, false };
     return c;

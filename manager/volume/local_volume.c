@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/rules/service/backup_mount.h"
 #include "common/rules/service/container_path.h"
 #include "common/rules/service/volume_name.h"
@@ -93,7 +94,7 @@ static void add(struct local_volumes *l, const char *name, unsigned flags)
         i++;
     if (i == l->n) {
         pb_add(&l->n, &l->names, sw_strdup(name));
-        l->flags = sw_realloc(l->flags, l->n * sizeof(*l->flags));
+        sw_array_grow(l->flags, l->n, 0);
         l->flags[i] = 0;
     }
     l->flags[i] |= flags;

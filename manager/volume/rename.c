@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/rules/label.h"
 #include "common/rules/service/program.h"
 #include "manager/view/predicates.h"
@@ -63,7 +64,7 @@ bool rename_may_follow(const struct view *v, const char *former)
 
 static void add_key(Swarm__V1__Service *s, uint64_t key)
 {
-    s->renamed_from = sw_realloc(s->renamed_from, (s->n_renamed_from + 1) * sizeof(key));
+    sw_array_grow(s->renamed_from, s->n_renamed_from, 1);
     s->renamed_from[s->n_renamed_from++] = key;
 }
 

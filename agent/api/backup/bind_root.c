@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/rules/service/container_path.h"
 #include "proto/data_mount.h"
 
@@ -37,7 +38,7 @@ void bind_root_free(struct bind_root *r)
 
 void bind_root_add_user(struct bind_root *r, int pid, const char *target)
 {
-    r->users = sw_realloc(r->users, (r->n_users + 1) * sizeof(*r->users));
+    sw_array_grow(r->users, r->n_users, 1);
     r->users[r->n_users++] = (struct bind_user){ pid, sw_strdup(target) };
 }
 

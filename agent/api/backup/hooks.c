@@ -11,6 +11,7 @@
 #include "agent/api/backup/writers.h"
 #include "agent/container/policy.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/fd.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
@@ -288,7 +289,7 @@ static void add_hook(struct hooks *h, const struct writer *w, const char *before
 {
     if ((!w->running && !w->should_run) || w->id[0] == '\0' || (before == NULL && after == NULL))
         return;
-    h->v = sw_realloc(h->v, (h->n + 1) * sizeof(*h->v));
+    sw_array_grow(h->v, h->n, 1);
     h->v[h->n++] = (struct hook){
         .id = sw_strdup(w->id),
         .name = sw_strdup(w->name),

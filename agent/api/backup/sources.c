@@ -6,6 +6,7 @@
 #include "agent/volume/copy/local.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/json/codec.h"
 #include "common/rules/service/backup_mount.h"
 
@@ -104,8 +105,8 @@ int sources_add(struct sources *s, const struct agent_api *a, const struct write
     if (find(a, all, name, &path, &info, err) < 0)
         return err->code;
     live = writers_mode(all, name, info.labels, info.n_labels) == SW_BACKUP_LIVE;
-    s->v = sw_realloc(s->v, (s->n + 1) * sizeof(*s->v));
-    s->ways = sw_realloc(s->ways, (s->n + 1) * sizeof(*s->ways));
+    sw_array_grow(s->v, s->n, 1);
+    sw_array_grow(s->ways, s->n, 1);
     source = &s->v[s->n];
     *source = (struct source){ .name = sw_strdup(name),
                                .path = sw_steal(path),

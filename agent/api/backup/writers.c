@@ -6,6 +6,7 @@
 #include "agent/api/backup/hooks.h"
 #include "agent/api/volume/users.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/rules/service/backup_mount.h"
 #include "common/rules/settings/settings.h"
 
@@ -91,7 +92,7 @@ static void add(const struct search *s, const struct ctr *ctr, const struct work
             all->v[i] = all->v[--all->n];
         }
     }
-    all->v = sw_realloc(all->v, (all->n + 1) * sizeof(w));
+    sw_array_grow(all->v, all->n, 1);
     all->v[all->n++] = w;
     mounts = (struct backup_mounts){ 0 };
 }

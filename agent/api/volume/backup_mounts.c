@@ -5,6 +5,7 @@
 
 #include "agent/volume/local.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/rules/service/backup_mount.h"
 #include "proto/data_mount.h"
 
@@ -27,7 +28,7 @@ void backup_mounts_of(const struct agent_api *a, const struct ctr_info *info,
 
         if (path == NULL)
             continue;
-        out->v = sw_realloc(out->v, (out->n + 1) * sizeof(*out->v));
+        sw_array_grow(out->v, out->n, 1);
         out->v[out->n++] = (struct backup_mount){ sw_backup_bind_name(path), c->mounts[i]->target };
     }
 }

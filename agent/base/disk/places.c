@@ -11,6 +11,7 @@
 #include <sys/sysmacros.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
 
@@ -18,7 +19,7 @@ static void add_place(struct disk_places *p, enum disk_place_kind kind, char *pa
                       const char *volume)
 {
     if ((p->n & (p->n - 1)) == 0) /* the capacity is a power of two */
-        p->v = sw_realloc(p->v, SW_MAX(2 * p->n, (size_t)1) * sizeof(*p->v));
+        sw_array_grow(p->v, p->n, SW_MAX(p->n, (size_t)1));
     p->v[p->n++] = (struct disk_place){ .kind = kind, .path = path, .volume = sw_strdup(volume) };
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/id.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
@@ -85,11 +86,10 @@ static struct step *find(const struct status *p, unsigned number)
 
 static struct step *add(struct status *p, unsigned number, const char *name)
 {
-    struct step *steps = sw_realloc(p->steps, (p->n + 1) * sizeof(*steps));
     struct step *s;
 
-    p->steps = steps;
-    s = &steps[p->n];
+    sw_array_grow(p->steps, p->n, 1);
+    s = &p->steps[p->n];
     *s = (struct step){ .number = number, .name = sw_strdup(name), .begun_ns = sw_now_ns() };
     sw_text_repair(s->name); /* truncation may have split a UTF-8 sequence */
     (void)snprintf(s->digest, sizeof(s->digest), "sha256:%s%08x", p->seed, number);

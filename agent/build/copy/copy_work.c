@@ -20,6 +20,7 @@
 #include "agent/sandbox/core/rootfs.h"
 #include "agent/sandbox/core/user.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/parse.h"
 #include "common/base/path.h"
 #include "common/dockerfile/address.h"
@@ -56,11 +57,9 @@ int copy_step_open_layers(const char *dir, const struct sw_strs *layers, const c
 
 static struct copy_step_item *add_item(struct copy_step *p)
 {
-    struct copy_step_item *v = sw_realloc(p->items, (p->n_items + 1) * sizeof(*v));
-
-    p->items = v;
-    v[p->n_items] = (struct copy_step_item){ .without = SW_BUF_INIT };
-    return &v[p->n_items++];
+    sw_array_grow(p->items, p->n_items, 1);
+    p->items[p->n_items] = (struct copy_step_item){ .without = SW_BUF_INIT };
+    return &p->items[p->n_items++];
 }
 
 void copy_step_item_fini(struct copy_step_item *item)

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "proto/pb.h"
 
@@ -57,10 +58,7 @@ void task_receiver_reset(struct task_receiver *r)
 
 static void enqueue(struct task_queue *q, struct task_item item)
 {
-    if (q->n == q->cap) {
-        q->cap = 2 * q->cap + 4;
-        q->items = sw_realloc(q->items, q->cap * sizeof(*q->items));
-    }
+    sw_array_reserve(q->items, q->n, q->cap);
     q->items[q->n++] = item;
 }
 

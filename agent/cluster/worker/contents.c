@@ -6,6 +6,7 @@
 
 #include "agent/cluster/worker/locked_buf.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/parse.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
@@ -233,7 +234,7 @@ static int add_variable(struct contents *c, const char *text, struct sw_err *err
         locked_buf_new(&v->value, result.text.bytes, result.text.len, err) < 0)
         return err->code;
     v->name = sw_strndup(text, strcspn(text, "="));
-    c->files = sw_realloc(c->files, (c->n + c->n_variables + 1) * sizeof(*c->files));
+    sw_array_grow(c->files, c->n + c->n_variables, 1);
     c->files[c->n + c->n_variables++] = (struct container_file){
         .target = v->name, .data = v->value.p, .len = v->value.len, .mode = DEFAULT_MODE
     };

@@ -20,6 +20,7 @@
 #include "agent/volume/local.h"
 #include "agent/volume/need.h"
 #include "agent/volume/slot.h"
+#include "common/base/array.h"
 #include "common/base/id.h"
 #include "common/base/text.h"
 #include "common/crypto/anonymous_volume.h"
@@ -79,7 +80,7 @@ static void add(struct unit *u, const char *target, const char *path, bool from_
     const Swarm__V1__AssignedTask *t = task_assigned(u->task);
     struct worker_slot_volume *s;
 
-    u->slots.v = sw_realloc(u->slots.v, (u->slots.n + 1) * sizeof(*s));
+    sw_array_grow(u->slots.v, u->slots.n, 1);
     s = &u->slots.v[u->slots.n++];
     *s = (struct worker_slot_volume){ .target = sw_strdup(target),
                                       .path = sw_strdup(path),

@@ -7,6 +7,7 @@
 
 #include "agent/container/cdi/priv.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 
@@ -162,7 +163,7 @@ static int add_device(struct cdi_edits *e, const json_t *o, struct sw_err *err)
     }
     if (check_room(e->n_devices, err) < 0)
         return err->code;
-    e->devices = sw_realloc(e->devices, (e->n_devices + 1) * sizeof(d));
+    sw_array_grow(e->devices, e->n_devices, 1);
     e->devices[e->n_devices++] = d;
     return 0;
 }
@@ -222,7 +223,7 @@ static int add_mount(struct cdi_edits *e, const json_t *o, struct sw_err *err)
     }
     if (check_room(e->n_mounts, err) < 0)
         return err->code;
-    e->mounts = sw_realloc(e->mounts, (e->n_mounts + 1) * sizeof(m));
+    sw_array_grow(e->mounts, e->n_mounts, 1);
     e->mounts[e->n_mounts++] = m;
     return 0;
 }
@@ -244,7 +245,7 @@ static int add_hook(struct cdi_edits *e, const json_t *o, struct sw_err *err)
     h.timeout_s = timeout_s;
     if (check_room(e->n_hooks, err) < 0)
         return err->code;
-    e->hooks = sw_realloc(e->hooks, (e->n_hooks + 1) * sizeof(h));
+    sw_array_grow(e->hooks, e->n_hooks, 1);
     e->hooks[e->n_hooks++] = h;
     return 0;
 }

@@ -9,6 +9,7 @@
 #include "agent/container/log/log_driver.h"
 #include "agent/container/spec/labels.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
@@ -64,7 +65,7 @@ static void pairs_set(void *arg, const char *key, size_t n, const char *value)
             return;
         }
     }
-    p->v = sw_realloc(p->v, (p->n + 1) * sizeof(*p->v));
+    sw_array_grow(p->v, p->n, 1);
     p->v[p->n++] = (struct pair){ key, n, value };
 }
 

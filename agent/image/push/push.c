@@ -16,6 +16,7 @@
 #include "agent/image/remote.h"
 #include "agent/image/stage.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/buf.h"
 #include "common/base/fd.h"
 #include "common/base/parse.h"
@@ -477,7 +478,7 @@ static void add_image(struct push *p, const struct image_store *s, const struct 
 {
     struct sending *x;
 
-    p->images = sw_realloc(p->images, (p->n + 1) * sizeof(*p->images));
+    sw_array_grow(p->images, p->n, 1);
     x = &p->images[p->n];
     memset(x, 0, sizeof(*x));
     x->layers = sw_calloc(img->n_layers + 1, sizeof(*x->layers));

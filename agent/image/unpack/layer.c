@@ -30,6 +30,7 @@
 #include "agent/image/unpack/room.h"
 #include "agent/image/unpack/tarpath.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
@@ -252,15 +253,8 @@ static int set_xattrs(struct archive_entry *e, const char *path)
 
 static int remember_folder(struct unpack *u, const char *path, const struct timespec times[2])
 {
-    if (u->n_folders == u->cap_folders) {
-        size_t cap = u->cap_folders == 0 ? 64 : 2 * u->cap_folders;
-        struct folder *f = sw_try_realloc(u->folders, cap * sizeof(*f));
-
-        if (f == NULL)
-            return job_fail("out of memory");
-        u->folders = f;
-        u->cap_folders = cap;
-    }
+    if (!sw_array_try_reserve(u->folders, u->n_folders, u->cap_folders))
+        return job_fail("out of memory");
     u->folders[u->n_folders].path = sw_strdup(path);
     memcpy(u->folders[u->n_folders++].times, times, 2 * sizeof(*times));
     return 0;

@@ -8,6 +8,7 @@
 
 #include "agent/net/model/rules.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 
@@ -16,10 +17,7 @@
 
 void bindings_add(struct bindings *list, struct binding b)
 {
-    if (list->n == list->cap) {
-        list->cap = 2 * list->cap + 4;
-        list->v = sw_realloc(list->v, list->cap * sizeof(b));
-    }
+    sw_array_reserve(list->v, list->n, list->cap);
     list->v[list->n++] = b;
 }
 

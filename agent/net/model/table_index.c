@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/net/model/table_index_priv.h"
+#include "common/base/array.h"
 #include "proto/network_subnets.h"
 #include "proto/pb.h"
 
@@ -98,7 +99,7 @@ static void claim_add(struct table_index *x, uint64_t claim, uint64_t service)
 
     if (c == NULL)
         c = add_zeroed(&x->claims, claim, sizeof(*c));
-    c->services = sw_realloc(c->services, (c->n + 1) * sizeof(*c->services));
+    sw_array_grow(c->services, c->n, 1);
     c->services[c->n++] = service;
 }
 

@@ -6,6 +6,7 @@
 
 #include "agent/net/local.h"
 #include "agent/net/model/table.h"
+#include "common/base/array.h"
 #include "common/base/compare.h"
 #include "common/base/macro.h"
 
@@ -22,8 +23,7 @@ static void fill_links(struct table_local *l, const Swarm__V1__NetworkTable *t)
 
 static void add_reserved(struct table_local *l, const Swarm__V1__LocalSubnet *s)
 {
-    l->reserved =
-        sw_realloc(l->reserved, (l->n_reserved + s->n_reserved + 1) * sizeof(*l->reserved));
+    sw_array_grow(l->reserved, l->n_reserved, s->n_reserved);
     for (size_t i = 0; i < s->n_reserved; i++)
         l->n_reserved += sw_ip_parse(s->reserved[i]->value, &l->reserved[l->n_reserved]);
 }

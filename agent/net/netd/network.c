@@ -11,6 +11,7 @@
 #include "agent/net/netd/netd_pipe.h"
 #include "agent/net/netd/owners.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/log/log.h"
@@ -109,15 +110,8 @@ static int slot_take(struct netd_networks *ns, struct network *n, struct sw_err 
         return 0;
     while (i < ns->n_slots && ns->slots[i] != NULL)
         i++;
-    if (i == ns->cap_slots) {
-        size_t cap = ns->cap_slots == 0 ? 8 : 2 * ns->cap_slots;
-        struct network **p = sw_try_realloc(ns->slots, cap * sizeof(struct network *));
-
-        if (p == NULL)
-            return sw_err_set(err, -ENOMEM, "networks");
-        ns->slots = p;
-        ns->cap_slots = cap;
-    }
+    if (!sw_array_try_reserve(ns->slots, i, ns->cap_slots))
+        return sw_err_set(err, -ENOMEM, "networks");
     if (i == ns->n_slots)
         ns->n_slots++;
     ns->slots[i] = n;

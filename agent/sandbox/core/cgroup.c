@@ -14,6 +14,7 @@
 #include "agent/sandbox/container.h"
 #include "agent/sandbox/core/wire.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 
@@ -515,15 +516,10 @@ int cgroup_pids(const struct cgroup *cg, pid_t **out, size_t *n, struct sw_err *
         return sw_err_errno(err, fd < 0 ? -fd : ENOMEM, "list processes");
     }
     while (fscanf(f, "%ld", &pid) == 1) {
-        if (len == cap) {
-            pid_t *more = sw_try_realloc(pids, (cap = cap != 0 ? 2 * cap : 16) * sizeof(*pids));
-
-            if (more == NULL) {
-                sw_free(pids);
-                (void)fclose(f);
-                return sw_err_set(err, -ENOMEM, "list processes");
-            }
-            pids = more;
+        if (!sw_array_try_reserve(pids, len, cap)) {
+            sw_free(pids);
+            (void)fclose(f);
+            return sw_err_set(err, -ENOMEM, "list processes");
         }
         pids[len++] = (pid_t)pid;
     }

@@ -25,6 +25,7 @@
 #include "agent/sandbox/core/process.h"
 #include "agent/sandbox/shim/shim.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/base/user_ns.h"
@@ -386,13 +387,10 @@ static void run(struct shim *s)
         size_t need = 9 + ctl_conns(s) + exec_count(s) + proxy_count(s);
 
         if (need > cap || fds == NULL) {
-            struct pollfd *more = sw_try_realloc(fds, need * sizeof(*fds));
-
-            if (more == NULL) {
+            if (!sw_array_try_grow(fds, need, 0)) {
                 (void)poll(NULL, 0, 100); /* a moment without memory: try again */
                 continue;
             }
-            fds = more;
             cap = need;
         }
         turn(s, fds);

@@ -21,6 +21,7 @@
 #include "agent/sandbox/shim/relay.h"
 #include "agent/sandbox/shim/shim.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 
 #define NOBODY    65534
@@ -123,14 +124,11 @@ void proxy_add(struct shim *s, const Swarm__V1__ShimProxy *req, int fd)
         for (size_t i = 0; i < p->n_ports; i++)
             p->ports[i].to.sin_addr = to.sin_addr;
     } else {
-        struct relay_port *more = sw_try_realloc(p->ports, (p->n_ports + 1) * sizeof(*more));
-
-        if (more == NULL) {
+        if (!sw_array_try_grow(p->ports, p->n_ports, 1)) {
             (void)close(fd);
             return;
         }
         (void)fcntl(fd, F_SETFL, O_NONBLOCK);
-        p->ports = more;
         p->ports[p->n_ports++] = (struct relay_port){ fd, req->udp, to, { htonl(req->source) } };
     }
 }

@@ -7,6 +7,7 @@
 
 #include "agent/net/replication/links.h"
 #include "agent/storage/replication/replication_priv.h"
+#include "common/base/array.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
@@ -129,7 +130,7 @@ static void update_links(const struct replication *all)
 
         if (o == NULL || o->port == 0)
             continue;
-        links = sw_realloc(links, (n + 1) * sizeof(*links));
+        sw_array_grow(links, n, 1);
         links[n++] = (struct net_replication_link){ o->port, o->peer_addr };
     }
     net_set_replication_links(all->o.net, links, n);

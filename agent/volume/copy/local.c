@@ -11,6 +11,7 @@
 
 #include "agent/base/disk/space.h"
 #include "agent/volume/copy/local_priv.h"
+#include "common/base/array.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -31,7 +32,7 @@ static atomic_uint n_obsolete;
 
 static size_t add_place(struct local_copy *c, const char *dir)
 {
-    c->places = sw_realloc(c->places, (c->n_places + 1) * sizeof(*c->places));
+    sw_array_grow(c->places, c->n_places, 1);
     c->places[c->n_places] = (struct local_place){ .dir = sw_strdup(dir), .fd = -1 };
     return c->n_places++;
 }
@@ -67,7 +68,7 @@ void local_copy_add(struct local_copy *c, const struct local_copy_source *source
 {
     const size_t i = c->n_volumes++;
 
-    c->volumes = sw_realloc(c->volumes, c->n_volumes * sizeof(*c->volumes));
+    sw_array_grow(c->volumes, c->n_volumes, 0);
     c->volumes[i] = (struct local_volume){ .name = sw_strdup(source->name),
                                            .source = sw_strdup(source->path),
                                            .previous = sw_strdup(source->previous),

@@ -12,6 +12,7 @@
 #include "cli/cmd/names.h"
 #include "cli/cmd/service/service.h"
 #include "cli/render/escape.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
@@ -204,7 +205,7 @@ static struct source *source_of(struct task_output *o, const json_t *task)
     if (o->prefix)
         s->prefix = cli_printf("%.12s@%s | ", s->id, names_node(&o->names, js_str(task, "NodeID")));
     json_object_set_new(o->index, s->id, json_integer((json_int_t)o->n));
-    o->sources = cli_grow(o->sources, (o->n + 1) * sizeof(*o->sources));
+    sw_array_grow(o->sources, o->n, 1);
     o->sources[o->n++] = s;
     return s;
 }

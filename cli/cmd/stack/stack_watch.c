@@ -10,6 +10,7 @@
 #include "cli/cmd/verdict/verdict.h"
 #include "cli/render/escape.h"
 #include "cli/status/status.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 
 #define SEND_MS           30000 /* and then the request is repeated */
@@ -106,7 +107,7 @@ static void take_finding(struct watching *w, json_t *line)
     const size_t n = json_object_size(w->findings);
 
     if (before == NULL && (n & (n - 1)) == 0)
-        w->shown = cli_grow(w->shown, (2 * n + 1) * sizeof(*w->shown));
+        sw_array_grow(w->shown, n, n + 1);
     if (before == NULL)
         w->shown[n] = (struct verdict_line){ 0 };
     js_set_int(line, "Index", before != NULL ? js_int(before, "Index") : (int64_t)n);

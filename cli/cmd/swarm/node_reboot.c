@@ -24,6 +24,7 @@
 #include "cli/provision/reboot.h"
 #include "cli/render/escape.h"
 #include "cli/render/progress.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
@@ -582,7 +583,7 @@ static int admit(struct run *run, const json_t *node, struct sw_err *err)
         machine_step(m, MACHINE_WORDS("reboot-check", js_str(node, "Status.BootID")), NULL, NULL,
                      err) < 0)
         return err->code;
-    run->machines = cli_grow(run->machines, (run->pending.n + 1) * sizeof(struct machine *));
+    sw_array_grow(run->machines, run->pending.n, 1);
     run->machines[run->pending.n] = sw_steal(m);
     strv_add(&run->pending, js_str(node, "ID"));
     return 0;

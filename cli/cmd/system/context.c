@@ -11,6 +11,7 @@
 #include "cli/cmd/endpoint.h"
 #include "cli/cmd/natural.h"
 #include "cli/render/gojson.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 
 #define DEFAULT_TEXT "Current DOCKER_HOST based configuration"
@@ -32,7 +33,7 @@ int context_meta(const struct cli *cli, const char *name, json_t **out, struct s
 
 void bundle_add(struct bundle *b, const char *endpoint, const char *name, struct sw_buf *content)
 {
-    b->files = cli_grow(b->files, (b->n + 1) * sizeof(*b->files));
+    sw_array_grow(b->files, b->n, 1);
     b->files[b->n++] = (struct bundle_file){ cli_strdup(endpoint), cli_strdup(name), *content };
     sw_buf_init(content);
 }

@@ -9,6 +9,7 @@
 #include "cli/cmd/verdict/verdict.h"
 #include "cli/cmd/watch.h"
 #include "cli/render/progress.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 
 struct moved_service {
@@ -72,7 +73,7 @@ static struct replicas *replicas_of(struct drain *d, const char *id)
         if (strcmp(d->services[i].id, id) == 0)
             return &d->services[i].replicas;
     }
-    d->services = sw_realloc(d->services, (d->n_services + 1) * sizeof(*d->services));
+    sw_array_grow(d->services, d->n_services, 1);
     d->services[d->n_services] = (struct moved_service){ .id = cli_strdup(id) };
     return &d->services[d->n_services++].replicas;
 }

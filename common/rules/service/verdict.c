@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 
 #define MONITOR_NS (5 * SW_NS_PER_S) /* Docker's default */
@@ -74,10 +75,7 @@ static struct sw_verdict_replica *replica_of(struct sw_verdict *v, uint64_t key)
 
     if (position != 0)
         return &v->replicas[position - 1];
-    if (n == v->capacity) {
-        v->capacity = SW_MAX(2 * n, 8);
-        v->replicas = sw_realloc(v->replicas, v->capacity * sizeof(*v->replicas));
-    }
+    sw_array_reserve(v->replicas, n, v->capacity);
     sw_map_set(&v->positions, key, (void *)(uintptr_t)(n + 1));
     v->replicas[n] = (struct sw_verdict_replica){ 0 };
     return &v->replicas[n];

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 
 #define HEAD_BYTES offsetof(struct log_line, data) /* stored before the data of each line */
 
@@ -63,10 +64,7 @@ int log_order_push(struct log_order *o, struct log_queue *q, const struct log_li
         sw_buf_consume(&q->buf, q->at);
         q->at = 0;
     }
-    if (o->n == o->cap) {
-        o->cap = o->cap != 0 ? 2 * o->cap : 16;
-        o->heap = sw_realloc(o->heap, o->cap * sizeof(struct log_queue *));
-    }
+    sw_array_reserve(o->heap, o->n, o->cap);
     if (sw_buf_reserve(&q->buf, HEAD_BYTES + line->len) == NULL)
         return -ENOMEM;
     sw_buf_add(&q->buf, line, HEAD_BYTES);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
 #include "common/project/mount.h"
@@ -549,7 +550,7 @@ static void await_runs(const struct conversions *p)
 
 void conversions_add_service(struct conversions *p, const Swarm__V1__ServiceSpec *spec)
 {
-    p->specs = sw_realloc(p->specs, (p->n_specs + 1) * sizeof(void *));
+    sw_array_grow(p->specs, p->n_specs, 1);
     p->specs[p->n_specs++] = spec;
 }
 

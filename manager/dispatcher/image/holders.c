@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "manager/dispatcher/image/claims.h"
 #include "manager/dispatcher/session.h"
 #include "proto/pb.h"
@@ -15,7 +16,7 @@ static void add_holder(Swarm__V1__LocateImageReply *reply, uint64_t node,
         return;
     if (ready) {
         pb_add(&reply->n_peer_addrs, &reply->peer_addrs, sw_strdup(d->peer_addr));
-        reply->peer_nodes = sw_realloc(reply->peer_nodes, reply->n_peer_addrs * sizeof(node));
+        sw_array_grow(reply->peer_nodes, reply->n_peer_nodes, 1);
         reply->peer_nodes[reply->n_peer_nodes++] = node;
     } else {
         pb_add(&reply->n_down, &reply->down, sw_strdup(d->hostname));

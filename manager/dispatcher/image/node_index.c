@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "manager/dispatcher/image/copies.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/description.h"
@@ -70,10 +71,7 @@ static void update(const struct dispatcher *d, struct image_nodes *e, uint64_t k
     if (n == NULL ||
         !(e->truncated ? description_is_full(said) : description_has_image(said, e->reference)))
         return;
-    if (e->n == e->cap) {
-        e->cap = 2 * e->cap + 4;
-        e->nodes = sw_realloc(e->nodes, e->cap * sizeof(*e->nodes));
-    }
+    sw_array_reserve(e->nodes, e->n, e->cap);
     ready = node_is_ready(n);
     memmove(e->nodes + at + 1, e->nodes + at, (e->n++ - at) * sizeof(*e->nodes));
     e->nodes[at] = (struct image_node){ key, ready };

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/time.h"
 #include "manager/dispatcher/image/copies.h"
 #include "manager/dispatcher/session.h"
@@ -97,7 +98,7 @@ static bool note_released(struct released_images *released, const char *digest, 
     if (!is_released(released, digest, now_ns)) {
         if (released->n == RELEASE_PENDING_MAX)
             return false;
-        released->hashes = sw_realloc(released->hashes, (released->n + 1) * sizeof(uint64_t));
+        sw_array_grow(released->hashes, released->n, 1);
         released->hashes[released->n++] = hash_of(digest);
     }
     released->until_ns = now_ns + RELEASE_PENDING_S * SW_NS_PER_S;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/table/catalog_priv.h"
 #include "manager/dispatcher/tables.h"
@@ -193,7 +194,7 @@ struct catalog_use *catalog_use_get(struct catalog *c, struct catalog_user *user
         if (user->uses[i].network->key == network)
             return &user->uses[i];
     }
-    user->uses = sw_realloc(user->uses, (user->n_uses + 1) * sizeof(*user->uses));
+    sw_array_grow(user->uses, user->n_uses, 1);
     user->uses[user->n_uses] = (struct catalog_use){ .network = network_get(c, network) };
     return &user->uses[user->n_uses++];
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 
 struct record {
     uint64_t key;
@@ -87,7 +88,7 @@ static void reserve_entry(struct feed *f)
     if (f->n_log < f->cap_log)
         return;
     f->cap_log = f->cap_log == 0 ? 2 : 2 * f->cap_log;
-    f->log = sw_realloc(f->log, f->cap_log * sizeof(*f->log));
+    sw_array_grow(f->log, f->cap_log, 0);
 }
 
 static void discard_oldest_tombstone(struct feed *f)
@@ -181,10 +182,9 @@ void feed_checkpoint(struct feed *f)
         /* The first one stays: it is the state that nodes bring from the previous leader. */
         memmove(c + 1, c + 2, (--f->n_checkpoints - 1) * sizeof(*c));
     } else {
-        c = sw_realloc(c, (f->n_checkpoints + 1) * sizeof(*c));
-        f->checkpoints = c;
+        sw_array_grow(f->checkpoints, f->n_checkpoints, 1);
     }
-    c[f->n_checkpoints++] = (struct feed_checkpoint){ f->digest, f->version };
+    f->checkpoints[f->n_checkpoints++] = (struct feed_checkpoint){ f->digest, f->version };
 }
 
 /* ---- readers --------------------------------------------------------------------------------- */

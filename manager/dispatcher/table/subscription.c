@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "proto/pb.h"
 #include "proto/pb_field.h"
 
@@ -122,15 +123,13 @@ void subscriptions_update(struct subscriptions *all, struct catalog *c,
     sw_list_each_safe(l, &all->list)
     {
         struct subscription *s = sw_list_entry(l, struct subscription, link);
-        uint64_t *p;
 
         if (s->wanted) {
             s->wanted = false;
             continue;
         }
-        p = sw_realloc(down->networks_gone, (down->n_networks_gone + 1) * sizeof(*p));
-        down->networks_gone = p;
-        p[down->n_networks_gone++] = s->key;
+        sw_array_grow(down->networks_gone, down->n_networks_gone, 1);
+        down->networks_gone[down->n_networks_gone++] = s->key;
         subscription_free(all, c, s);
     }
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/base64.h"
 #include "common/base/id.h"
 #include "common/base/text.h"
@@ -64,8 +65,7 @@ static void add_digest(Swarm__V1__HttpsRoute *route, const char *line)
     sw_sha256_add(&sha, route->auth_salt, strlen(route->auth_salt));
     sw_sha256_add(&sha, encoded, strlen(encoded));
     sw_sha256_final(&sha, digest);
-    route->auth_digests =
-        sw_realloc(route->auth_digests, (route->n_auth_digests + 1) * sizeof(*route->auth_digests));
+    sw_array_grow(route->auth_digests, route->n_auth_digests, 1);
     route->auth_digests[route->n_auth_digests++] = (ProtobufCBinaryData){ SW_SHA256_BYTES, digest };
 }
 

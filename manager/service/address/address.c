@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
 #include "common/rules/https/health.h"
@@ -160,7 +161,7 @@ static void set_unanswered(Swarm__V1__FloatingAddress *a, uint64_t node, bool un
     a->n_unanswered = n;
     if (listed || !unanswered || rank_of(a, node) == 0)
         return;
-    a->unanswered = sw_realloc(a->unanswered, (n + 1) * sizeof(*a->unanswered));
+    sw_array_grow(a->unanswered, n, 1);
     a->unanswered[a->n_unanswered++] = node;
 }
 
@@ -284,7 +285,7 @@ static void choose_standbys(const struct view *v, Swarm__V1__FloatingAddress *a)
             a->standbys[n++] = key;
     }
     a->n_standbys = n;
-    a->standbys = sw_realloc(a->standbys, ADDRESS_STANDBYS_MAX * sizeof(*a->standbys));
+    sw_array_grow(a->standbys, ADDRESS_STANDBYS_MAX, 0);
     for (const struct view_object *o = view_after(v, VIEW_NODE, 0);
          o != NULL && a->n_standbys < ADDRESS_STANDBYS_MAX; o = view_after(v, VIEW_NODE, o->key)) {
         if (!address_involves(a, o->key) && address_unfit(a, view_as_node(o)) == NULL)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "manager/service/allocator/alloc_private.h"
 #include "manager/service/allocator/ingress.h"
 #include "manager/view/network/subnets.h"
@@ -126,7 +127,7 @@ int alloc_add_pools(struct net *n, const Swarm__V1__Network *network)
     if (n->pool.bits == NULL && add_pool(n, network, 0) < 0)
         return -ENOMEM;
     for (; n->n_more < network->n_more_subnets; n->n_more++) {
-        n->more = sw_realloc(n->more, (n->n_more + 1) * sizeof(*n->more));
+        sw_array_grow(n->more, n->n_more, 1);
         if (add_pool(n, network, n->n_more + 1) < 0)
             return -ENOMEM;
     }

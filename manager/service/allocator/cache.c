@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "manager/service/allocator/alloc_private.h"
 #include "manager/view/network/static_vip.h"
@@ -129,7 +130,7 @@ struct node_net *alloc_node_net(struct alloc_node *n, uint64_t network)
         if (n->nets[k].network == network)
             return &n->nets[k];
     }
-    n->nets = sw_realloc(n->nets, (n->n_nets + 1) * sizeof(*nn));
+    sw_array_grow(n->nets, n->n_nets, 1);
     nn = &n->nets[n->n_nets++];
     *nn = (struct node_net){ .network = network };
     return nn;

@@ -7,15 +7,13 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "manager/service/allocator/alloc_private.h"
 #include "manager/view/status.h"
 
 void alloc_claim(struct allocator *a, struct claim c)
 {
-    if (a->n_claims == a->cap_claims) {
-        a->cap_claims = a->cap_claims != 0 ? a->cap_claims * 2 : 64;
-        a->claims = sw_realloc(a->claims, a->cap_claims * sizeof(*a->claims));
-    }
+    sw_array_reserve(a->claims, a->n_claims, a->cap_claims);
     a->claims[a->n_claims++] = c;
 }
 

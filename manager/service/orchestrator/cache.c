@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "manager/service/orchestrator/cron.h"
 #include "manager/service/orchestrator/dependency.h"
@@ -236,8 +237,7 @@ static void count_version(struct orchestrator *o, struct svc *s, uint64_t versio
     struct version *v = cache_version(s, version);
 
     if (v == NULL) {
-        v = sw_realloc(s->versions, (s->n_versions + 1) * sizeof(*v));
-        s->versions = v;
+        sw_array_grow(s->versions, s->n_versions, 1);
         v = &s->versions[s->n_versions++];
         *v = (struct version){ .version = version };
     }
@@ -379,10 +379,7 @@ static void note_service(struct orchestrator *o, uint64_t key, const Swarm__V1__
 
 void cache_mark_node(struct orchestrator *o, struct node_mark mark)
 {
-    if (o->n_nodes == o->cap_nodes) {
-        o->cap_nodes = o->cap_nodes != 0 ? o->cap_nodes * 2 : 16;
-        o->nodes = sw_realloc(o->nodes, o->cap_nodes * sizeof(*o->nodes));
-    }
+    sw_array_reserve(o->nodes, o->n_nodes, o->cap_nodes);
     o->nodes[o->n_nodes++] = mark;
 }
 
@@ -552,10 +549,7 @@ static void timer_push(struct orchestrator *o, struct timer t)
 {
     size_t i;
 
-    if (o->n_timers == o->cap_timers) {
-        o->cap_timers = o->cap_timers != 0 ? o->cap_timers * 2 : 16;
-        o->timers = sw_realloc(o->timers, o->cap_timers * sizeof(*o->timers));
-    }
+    sw_array_reserve(o->timers, o->n_timers, o->cap_timers);
     for (i = o->n_timers++; i > 0 && o->timers[(i - 1) / 2].at_ns > t.at_ns; i = (i - 1) / 2)
         o->timers[i] = o->timers[(i - 1) / 2];
     o->timers[i] = t;

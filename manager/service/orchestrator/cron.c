@@ -21,6 +21,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/time.h"
 #include "manager/view/resource/holds.h"
 #include "proto/pb.h"
@@ -182,9 +183,10 @@ static void set_cursor_back(struct look *k)
 {
     Swarm__V1__CronStatus *c = edit(k);
 
-    if (c->n_former_cursors_s < FORMER_CURSORS_MAX)
-        c->former_cursors_s =
-            sw_realloc(c->former_cursors_s, ++c->n_former_cursors_s * sizeof(int64_t));
+    if (c->n_former_cursors_s < FORMER_CURSORS_MAX) {
+        sw_array_grow(c->former_cursors_s, c->n_former_cursors_s, 1);
+        c->n_former_cursors_s++;
+    }
     c->former_cursors_s[c->n_former_cursors_s - 1] = c->cursor_s;
     c->cursor_s = k->x->wall_ns / SW_NS_PER_S;
 }

@@ -6,6 +6,7 @@
 #include "manager/service/orchestrator/removal_order.h"
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/map.h"
 #include "common/rules/service/placement.h"
 #include "manager/service/scheduler/preference.h"
@@ -59,10 +60,7 @@ static void heap_push(struct heap *h, struct item item)
 {
     size_t i;
 
-    if (h->n == h->cap) {
-        h->cap = h->cap != 0 ? h->cap * 2 : 16;
-        h->v = sw_realloc(h->v, h->cap * sizeof(*h->v));
-    }
+    sw_array_reserve(h->v, h->n, h->cap);
     for (i = h->n++; i > 0 && h->before(&item, &h->v[(i - 1) / 2]); i = (i - 1) / 2)
         h->v[i] = h->v[(i - 1) / 2];
     h->v[i] = item;

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 
 static bool is_fuller(const struct candidate *a, const struct candidate *b)
 {
@@ -55,10 +56,7 @@ void candidates_replace(struct candidates *h, size_t i, struct candidate c)
 
 void candidates_push(struct candidates *h, struct candidate c)
 {
-    if (h->n == h->cap) {
-        h->cap = h->cap != 0 ? h->cap * 2 : 16;
-        h->v = sw_realloc(h->v, h->cap * sizeof(*h->v));
-    }
+    sw_array_reserve(h->v, h->n, h->cap);
     h->n++;
     candidates_replace(h, h->n - 1, c);
 }

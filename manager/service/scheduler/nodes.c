@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/rules/device.h"
 #include "common/rules/host_ip.h"
@@ -51,14 +52,14 @@ uint32_t nodes_find(const struct nodes *t, uint64_t key)
 static void grow(struct nodes *t)
 {
     t->cap = t->cap != 0 ? t->cap * 2 : 16;
-    t->total_cpu = sw_realloc(t->total_cpu, t->cap * sizeof(*t->total_cpu));
-    t->total_mem = sw_realloc(t->total_mem, t->cap * sizeof(*t->total_mem));
-    t->used_cpu = sw_realloc(t->used_cpu, t->cap * sizeof(*t->used_cpu));
-    t->used_mem = sw_realloc(t->used_mem, t->cap * sizeof(*t->used_mem));
-    t->active = sw_realloc(t->active, t->cap * sizeof(*t->active));
-    t->ready = sw_realloc(t->ready, t->cap * sizeof(*t->ready));
-    t->rare = sw_realloc(t->rare, t->cap * sizeof(*t->rare));
-    t->changed = sw_realloc(t->changed, NODES_CHANGES_KEPT * sizeof(*t->changed));
+    sw_array_grow(t->total_cpu, t->cap, 0);
+    sw_array_grow(t->total_mem, t->cap, 0);
+    sw_array_grow(t->used_cpu, t->cap, 0);
+    sw_array_grow(t->used_mem, t->cap, 0);
+    sw_array_grow(t->active, t->cap, 0);
+    sw_array_grow(t->ready, t->cap, 0);
+    sw_array_grow(t->rare, t->cap, 0);
+    sw_array_grow(t->changed, NODES_CHANGES_KEPT, 0);
 }
 
 static void note_change(struct nodes *t, uint32_t i)
@@ -143,7 +144,7 @@ static void claim(struct node_rare *r, const Swarm__V1__GenericResource *g)
     struct node_claim *c = find_claim(r, g->kind, g->value);
 
     if (c == NULL) {
-        r->claims = sw_realloc(r->claims, (r->n_claims + 1) * sizeof(*c));
+        sw_array_grow(r->claims, r->n_claims, 1);
         c = &r->claims[r->n_claims++];
         *c = (struct node_claim){ sw_strdup(g->kind), sw_strdup(g->value), 0 };
     }
@@ -171,7 +172,7 @@ void nodes_charge(struct nodes *t, uint32_t i, const struct node_load *load)
 
     note_change(t, i);
     if (p->n_host_ports > 0)
-        r->ports = sw_realloc(r->ports, (r->n_ports + p->n_host_ports) * sizeof(*r->ports));
+        sw_array_grow(r->ports, r->n_ports, p->n_host_ports);
     for (size_t k = 0; k < p->n_host_ports; k++)
         r->ports[r->n_ports++] = p->host_ports[k];
     for (size_t k = 0; k < load->n_generic; k++)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/rules/host_ip.h"
 #include "manager/service/scheduler/policy/policy.h"
 #include "manager/view/predicates.h"
@@ -294,7 +295,7 @@ void specs_failed(struct service_specs *svc, struct spec_failure failure)
 {
     if (svc->n_failures == MAX_FAILURES_KEPT)
         memmove(svc->failures, svc->failures + 1, --svc->n_failures * sizeof(failure));
-    svc->failures = sw_realloc(svc->failures, (svc->n_failures + 1) * sizeof(failure));
+    sw_array_grow(svc->failures, svc->n_failures, 1);
     svc->failures[svc->n_failures++] = failure;
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "manager/state/consensus/entry.h"
 
 void cons_history_init(struct cons_history *h)
@@ -32,11 +33,8 @@ void cons_history_fini(struct cons_history *h)
 
 static int append(struct cons_history *h, uint64_t index, struct raft_configuration *owned)
 {
-    struct cons_conf *items = sw_try_realloc(h->items, (h->n + 1) * sizeof(*items));
-
-    if (items == NULL)
+    if (!sw_array_try_grow(h->items, h->n, 1))
         return -ENOMEM;
-    h->items = items;
     h->items[h->n].index = index;
     h->items[h->n].c = *owned;
     h->n++;
@@ -138,8 +136,6 @@ bool cons_history_is_removed(const struct cons_history *h, uint64_t member)
 
 int cons_history_add_removed(struct cons_history *h, uint64_t member)
 {
-    uint64_t *ids;
-
     if (cons_history_is_removed(h, member))
         return 0;
     if (h->n_removed == CONS_REMOVED_MAX) {
@@ -147,10 +143,8 @@ int cons_history_add_removed(struct cons_history *h, uint64_t member)
         h->removed[h->n_removed - 1] = member;
         return 0;
     }
-    ids = sw_try_realloc(h->removed, (h->n_removed + 1) * sizeof(*ids));
-    if (ids == NULL)
+    if (!sw_array_try_grow(h->removed, h->n_removed, 1))
         return -ENOMEM;
-    h->removed = ids;
     h->removed[h->n_removed++] = member;
     return 0;
 }

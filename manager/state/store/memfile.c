@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 
 #define VFS_NAME    "swarm-memfile"
@@ -52,15 +53,10 @@ static bool append_block(struct memfile *f)
 {
     struct memfile_block *b;
 
-    if ((f->n_blocks & (f->n_blocks - 1)) == 0) { /* the table doubles at powers of two */
-        size_t n = f->n_blocks > 0 ? 2 * f->n_blocks : 1;
-        struct memfile_block **blocks =
-            sw_try_realloc(f->blocks, n * sizeof(struct memfile_block *));
-
-        if (blocks == NULL)
-            return false;
-        f->blocks = blocks;
-    }
+    /* The table doubles at powers of two. */
+    if ((f->n_blocks & (f->n_blocks - 1)) == 0 &&
+        !sw_array_try_grow(f->blocks, f->n_blocks, f->n_blocks > 0 ? f->n_blocks : 1))
+        return false;
     b = sw_try_calloc(1, sizeof(*b));
     if (b == NULL)
         return false;

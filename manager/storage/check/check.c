@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/rules/label.h"
 #include "manager/service/scheduler/volume_drain.h"
@@ -164,8 +165,7 @@ static void add_other_services(struct check_cluster *k)
     for (const char *rest = k->deploy->dropped;
          k->deploy->prunes && (s = rename_next_dropped(k->view, &rest));)
         sw_map_set(&replaced, s->o->key, k);
-    k->services =
-        sw_realloc(k->services, (k->n + view_count(k->view, VIEW_SERVICE)) * sizeof(*k->services));
+    sw_array_grow(k->services, k->n, view_count(k->view, VIEW_SERVICE));
     view_each_service(service, k->view)
     {
         s = service;

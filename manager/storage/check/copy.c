@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/map.h"
 #include "common/rules/service/container_path.h"
 #include "common/rules/service/volume_name.h"
@@ -405,7 +406,7 @@ static void add_volume(struct planner *p, const struct use *from, const struct u
     v.from = sw_strdup(from->name);
     v.to = sw_strdup(to->name);
     v.mount = to->mount != NULL ? pb_clone(to->mount) : pb_new(&swarm__v1__mount__descriptor);
-    c->volumes = sw_realloc(c->volumes, (c->n_volumes + 1) * sizeof(v));
+    sw_array_grow(c->volumes, c->n_volumes, 1);
     c->volumes[c->n_volumes++] = v;
     sw_strmap_set(&p->copied, from->name, p);
 }

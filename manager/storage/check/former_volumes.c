@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/rules/label.h"
 #include "common/rules/name.h"
@@ -572,7 +573,7 @@ struct leftovers {
 static void add_leftover(struct leftovers *all, struct leftover l)
 {
     if ((all->n & (all->n + 1)) == 0)
-        all->v = sw_realloc(all->v, 2 * (all->n + 1) * sizeof(l));
+        sw_array_grow(all->v, all->n, all->n + 1);
     all->v[all->n++] = l;
 }
 

@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/rules/constraint.h"
 #include "common/rules/label.h"
 #include "manager/service/scheduler/volume_drain.h"
@@ -85,7 +86,7 @@ static void version_fini(struct version *w)
 static void members_add(struct members *l, struct member m)
 {
     if ((l->n & (l->n + 1)) == 0)
-        l->v = sw_realloc(l->v, 2 * (l->n + 1) * sizeof(m));
+        sw_array_grow(l->v, l->n, l->n + 1);
     l->v[l->n++] = m;
 }
 
@@ -124,7 +125,7 @@ static void data_of(const struct view *v, const struct member *m, struct local_v
         if (name == NULL)
             continue;
         pb_add(&out->n, &out->names, name);
-        out->flags = sw_realloc(out->flags, out->n * sizeof(*out->flags));
+        sw_array_grow(out->flags, out->n, 0);
         out->flags[out->n - 1] = LOCAL_WRITABLE;
     }
 }
@@ -255,7 +256,7 @@ static void add_link(struct group *g, size_t first, const struct users *u)
     link.is_common = n_users > 1;
     if (link.is_common && g->members.v[first].shared == NULL)
         g->members.v[first].shared = u->name;
-    g->links = sw_realloc(g->links, (g->n_links + 1) * sizeof(link));
+    sw_array_grow(g->links, g->n_links, 1);
     g->links[g->n_links++] = link;
 }
 

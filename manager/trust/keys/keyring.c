@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/crypto/secret.h"
@@ -86,7 +87,7 @@ void keyring_add_holders(Swarm__V1__Keyring *ring, const uint64_t *members, size
     for (size_t i = 0; i < n; i++) {
         if (keyring_has_holder(ring, members[i]))
             continue;
-        ring->holders = sw_realloc(ring->holders, (ring->n_holders + 1) * sizeof(*ring->holders));
+        sw_array_grow(ring->holders, ring->n_holders, 1);
         ring->holders[ring->n_holders++] = members[i];
     }
 }

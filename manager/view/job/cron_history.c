@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
 #include "proto/pb.h"
@@ -60,7 +61,7 @@ const char *cron_history_refusal(const Swarm__V1__CronStatus *c, const struct cr
 static void count(Swarm__V1__CronStatus *c, Swarm__V1__CronRun__State state)
 {
     if (c->n_totals <= state) {
-        c->totals = sw_realloc(c->totals, (state + 1u) * sizeof(*c->totals));
+        sw_array_grow(c->totals, state, 1u);
         while (c->n_totals <= state)
             c->totals[c->n_totals++] = 0;
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/units.h"
 #include "common/rules/task_status.h"
 #include "manager/volume/record.h"
@@ -107,7 +108,7 @@ void key_set_add(uint64_t **v, size_t *n, uint64_t key)
 {
     if (key_set_has(*v, *n, key))
         return;
-    *v = sw_realloc(*v, (*n + 1) * sizeof(key));
+    sw_array_grow(*v, *n, 1);
     (*v)[(*n)++] = key;
 }
 

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/grpc/field.h"
 
@@ -112,28 +113,13 @@ static const char *check_link(const struct files_list *l, const struct packet_st
 
 /* ---- entries --------------------------------------------------------------------------------- */
 
-static int reserve_entry(struct files_list *l, struct sw_err *err)
-{
-    size_t cap = l->cap == 0 ? 256 : 2 * l->cap;
-    struct files_entry *v;
-
-    if (l->n < l->cap)
-        return 0;
-    v = sw_try_realloc(l->v, cap * sizeof(*v));
-    if (v == NULL)
-        return sw_err_set(err, -ENOMEM, "a list of files");
-    l->v = v;
-    l->cap = cap;
-    return 0;
-}
-
 static int append(struct files_list *l, const struct packet_stat *s, struct sw_err *err)
 {
     const size_t before = l->bytes.len;
     uint32_t len = 0;
 
-    if (reserve_entry(l, err) < 0)
-        return err->code;
+    if (!sw_array_try_reserve(l->v, l->n, l->cap))
+        return sw_err_set(err, -ENOMEM, "a list of files");
     sw_buf_add(&l->bytes, &len, sizeof(len));
     packet_put_stat(&l->bytes, s);
     if (sw_buf_failed(&l->bytes))
@@ -176,8 +162,8 @@ int files_list_load(struct files_list *l, const void *bytes, size_t len, struct 
         at += sizeof(n);
         if (n == 0 || n > len - at || len > UINT32_MAX)
             return sw_err_set(err, SW_E_CORRUPT, "a cached file list is truncated");
-        if (reserve_entry(l, err) < 0)
-            return err->code;
+        if (!sw_array_try_reserve(l->v, l->n, l->cap))
+            return sw_err_set(err, -ENOMEM, "a list of files");
         l->v[l->n++] = (struct files_entry){ .at = (uint32_t)at, .len = n };
     }
     return 0;

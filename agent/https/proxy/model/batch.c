@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 
 void proxy_batch_add(struct proxy_batch *b, enum proxy_reply expected, const char *format, ...)
 {
@@ -21,10 +22,7 @@ void proxy_batch_add(struct proxy_batch *b, enum proxy_reply expected, const cha
     (void)vsnprintf(text, len + 1, format, args);
     va_end(args);
     text[len] = '\n';
-    if (b->n == b->cap) {
-        b->cap = 2 * b->cap + 8;
-        b->commands = sw_realloc(b->commands, b->cap * sizeof(*b->commands));
-    }
+    sw_array_reserve(b->commands, b->n, b->cap);
     b->commands[b->n++] = (struct proxy_command){ .text = text, .expected = expected };
 }
 

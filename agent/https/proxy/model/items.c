@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/parse.h"
 #include "common/rules/route.h"
 
@@ -28,7 +29,7 @@ void proxy_items_put(struct proxy_items *all, struct proxy_group *group, enum pr
         sw_strmap_set(&all->by_key[kind], item->key, item);
     }
     item->refs++;
-    group->items = sw_realloc(group->items, (group->n + 1) * sizeof(*group->items));
+    sw_array_grow(group->items, group->n, 1);
     group->items[group->n++] = item;
     if (item->value != NULL && strcmp(item->value, value) == 0)
         return;

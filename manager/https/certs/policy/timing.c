@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "proto/pb.h"
@@ -91,7 +92,7 @@ void cert_history_add(size_t *n, int64_t **times, int64_t now_ms)
 {
     if (*n >= CERT_HISTORY_MAX)
         memmove(*times, *times + 1, --*n * sizeof(**times));
-    *times = sw_realloc(*times, (*n + 1) * sizeof(**times));
+    sw_array_grow(*times, *n, 1);
     (*times)[(*n)++] = now_ms;
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 
 static void unref(struct cons_cached *item)
@@ -29,19 +30,11 @@ const struct cons_cached *cons_cache_get(const struct cons_cache *cache, uint64_
     return cache->items[index - cache->first];
 }
 
-static void make_room(struct cons_cache *cache)
-{
-    if (cache->n < cache->cap)
-        return;
-    cache->cap = SW_MAX(2 * cache->cap, (size_t)64);
-    cache->items = sw_realloc(cache->items, cache->cap * sizeof(struct cons_cached *));
-}
-
 void cons_cache_push(struct cons_cache *cache, const struct raft_entry *e, raft_term core_term)
 {
     struct cons_cached *item = sw_malloc(sizeof(*item));
 
-    make_room(cache);
+    sw_array_reserve(cache->items, cache->n, cache->cap);
     *item = (struct cons_cached){ .entry = *e, .core_term = core_term, .refs = 1 };
     item->entry.batch = item;
     cache->items[cache->n++] = item;
