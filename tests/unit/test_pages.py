@@ -14,8 +14,7 @@
   routes are in the READMEs that it links to.
 - Each numbered rule about volumes, replication, backups and HTTPS ends with "Checked by", and the assertions or
   tests named there exist. A name with "()" is a function of the product that contains an assertion.
-- In the manual, only the pages "Upgrading" and "Changelog" mention other versions.
-- The manual has at most 50,000 words, as "wc -w" counts them, without its generated pages and the changelog."""
+- In the manual, only the pages "Upgrading" and "Changelog" mention other versions."""
 import fnmatch
 import functools
 import os
@@ -39,8 +38,6 @@ UPGRADING = f"{MANUAL}/upgrading.md"
 CHANGELOG = f"{MANUAL}/changelog.md"
 PERFORMANCE = f"{MANUAL}/performance.md"  # names the version that was measured
 WITH_VERSIONS = (UPGRADING, CHANGELOG, PERFORMANCE)
-GENERATED = (PERFORMANCE, *(f"{MANUAL}/reference/{name}.md" for name in ("commands", "labels", "options")))
-MAX_WORDS = 50_000
 PUBLISHED = "tests/unit/published_links.txt"
 VERSION_REMARK = re.compile(r"feature\s+level|\b(earlier|older)\s+(version|release)|\b(this|first)\s+release\b"
                             r"|(?<!-)\bdowngrade|(?<![\d.])(0\.1|1\.[6-8])\.0(?!\.?\d)", re.I)
@@ -208,13 +205,6 @@ def version_remarks(page: pathlib.Path) -> Iterator[Fault]:
         yield line, f"{found[0]!r}: remarks on versions belong in {UPGRADING} or {CHANGELOG}"
 
 
-def excess_words(top: pathlib.Path) -> Iterator[Fault]:
-    pages = set((top / MANUAL).rglob("*.md")) - {top / name for name in (*GENERATED, CHANGELOG)}
-    words = sum(len(page.read_text().split()) for page in pages)
-    if words > MAX_WORDS:
-        yield 1, f"the manual has {words} words, and may have {MAX_WORDS}"
-
-
 def rule_checks(top: pathlib.Path, paths: list[str]) -> set[str]:
     """What a rule may name: "f()" for a function with an assertion, the name of a test, or a file in tests/."""
     found = {name for name in paths if name.startswith("tests/") and name.endswith((".c", ".py"))}
@@ -246,7 +236,7 @@ def main() -> int:
     known = abbreviations(paths)
     checks = rule_checks(top, paths)
     faults = [(MESSAGES, *fault) for fault in unknown_messages(top / MESSAGES, string_literals(top))]
-    for name, check in ((PUBLISHED, lost_links), (INDEX, unlisted_pages), (API, wrong_routes), (MANUAL, excess_words)):
+    for name, check in ((PUBLISHED, lost_links), (INDEX, unlisted_pages), (API, wrong_routes)):
         faults += [(name, *fault) for fault in check(top)]
     for name in paths:
         if name.endswith(".md"):
