@@ -2,7 +2,7 @@
 # against the grain does not build (and tests/unit/test_includes.py says which line it was).
 cmake_minimum_required(VERSION 4.4)
 # Docker's clients are told another version: API_REPORTED_VERSION in agent/api/api.h.
-project(swarm VERSION 2.0.0 LANGUAGES C)
+project(swarm VERSION 3.0.0 LANGUAGES C)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/.cmake)
 include(GNUInstallDirs)

@@ -48,7 +48,8 @@ static int lock_state(const char *dir, int wait_ms, struct sw_err *err)
     if (sw_dir_make(dir, 0711, err) < 0)
         return err->code;
     (void)snprintf(path, sizeof(path), "%s/lock", dir);
-    /* Opening it for writing would end the swarm-socket of 1.9, which has a lease on it. */
+    /* A swarm-socket before 2.0 has a lease on the file, and exits when it is opened for writing.
+     * upgrade_check() needs that process to see that the running release is too old. */
     fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0)
         return sw_err_errno(err, errno, "open %s", path);

@@ -55,7 +55,7 @@ int skew_check_node(const char *who, const char *running, const char *version, s
 {
     const uint32_t from = sw_release_of_version(running), to = sw_release_of_version(version);
 
-    /* The previous release works with all before it, and is the way to this one. */
+    /* The previous release is the way to this one. Its package refuses what is too old for it. */
     if (*running == '\0' || (from == 0 && to <= SW_RELEASE_PREVIOUS))
         return 0;
     if (from == 0)

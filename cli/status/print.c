@@ -443,11 +443,9 @@ static void describe_mount_backup(const struct page *p, const json_t *item, stru
 
 static void describe_mount(const struct page *p, const json_t *item, struct sw_buf *state)
 {
-    sw_buf_puts(state, js_is(item, "Type", "bind") ? "bind mount" : "anonymous volume");
+    sw_buf_puts(state, "bind mount");
     add_names(p, state, js_bool(item, "Ended") ? " of an ended task of " : " of ",
               js_get(item, "Services"));
-    if (p->all && js_get(item, "Volume") != NULL)
-        sw_buf_printf(state, ", named %s", js_str(item, "Volume"));
     describe_mount_backup(p, item, state);
 }
 

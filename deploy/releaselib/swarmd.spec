@@ -37,9 +37,9 @@ cp -a %{_topdir}/files/. %{buildroot}
 # The new swarmd would refuse to start (agent/daemon/upgrade/README.md). The first RPM package was that of 1.7.
 %pre
 case $(swarmd --version 2>/dev/null):$(systemctl is-active swarm-node.service 2>/dev/null) in
-"swarmd 1."[78].*:active)
-    echo "swarmd: $(uname -n) runs a release before swarm 1.9, which does not work with 2.0: upgrade to 1.9 first," \
-        "or stop swarm there, install 2.0 and reboot" >&2
+"swarmd 1."[789].*:active)
+    echo "swarmd: $(uname -n) runs a release before swarm 2.0, which does not work with 3.0: upgrade to 2.0 first," \
+        "or stop swarm there, install 3.0 and reboot" >&2
     exit 1
     ;;
 esac

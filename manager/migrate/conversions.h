@@ -12,10 +12,8 @@
 void convert_slot_records(const struct view *v, int64_t now_ns, struct txn *x);
 
 /** convert_volume_records() - 1.9 chose among the copies of a volume by epochs. Make each copy that slots are bound to a
- * home, and mark the others so that none holds the volume. 1.9 can read the result. */
+ * home, and mark the others so that none holds the volume. */
 void convert_volume_records(const struct view *v, int64_t now_ns, struct txn *x);
-/** convert_volume_records_is_needed() - true if a record is in that format. It reads all records. */
-bool convert_volume_records_is_needed(const struct view *v);
 
 /** convert_image_names() - before level 2, only the managers' descriptions had the names of images. */
 void convert_image_names(const struct view *v, struct txn *x);
@@ -24,10 +22,8 @@ void convert_image_names(const struct view *v, struct txn *x);
  * so that it does not say that the node has no data. */
 void convert_mount_lists(const struct view *v, struct txn *x);
 
-/** convert_reasons() - before level 16, only the texts said why a task, an update or a replicated volume waits. */
+/** convert_reasons() - before level 16, only the texts said why a task, an update or a replicated volume waits,
+ * and that a node has left. */
 void convert_reasons(const struct view *v, struct txn *x);
-/** convert_node_reasons() - likewise, that a node has left. With a NULL @x it only checks.
- * Return: whether a node is in that format. */
-bool convert_node_reasons(const struct view *v, struct txn *x);
 
 #endif

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * reasons.c - derive the codes that 1.9 did not store from the texts that it did.
  *
- * A leader of 1.9 keeps a code when it replaces the text, so codes that are set are checked too. */
+ * The patterns are those of 1.9, whatever today's texts are. A leader of 1.9 kept the code of a leader
+ * of 2.0 when it replaced the text, so codes that are set are checked too. */
 #include "manager/migrate/conversions.h"
 
 #include <fnmatch.h>
@@ -19,11 +20,11 @@ static uint32_t update_flags(const Swarm__V1__UpdateStatus *u)
 {
     uint32_t flags = 0;
 
-    if (strstr(u->message, SW_UPDATE_STOP_FIRST) != NULL)
+    if (strstr(u->message, "; stop-first, since the old and the new task do not fit") != NULL)
         flags |= SW_UPDATE_IN_PLACE;
-    if (fnmatch("update * due to " SW_UPDATE_DEPENDENCY "*", u->message, 0) == 0)
+    if (fnmatch("update * due to a dependency: *", u->message, 0) == 0)
         flags |= SW_UPDATE_BY_DEPENDENCY;
-    if (strstr(u->failure, SW_UPDATE_DEPLOY_FIRST) != NULL)
+    if (strstr(u->failure, "was rolled back and must be deployed first") != NULL)
         flags |= SW_UPDATE_DEPENDENCY_ROLLED_BACK;
     return flags;
 }
@@ -44,6 +45,18 @@ static void convert_service(const struct view_service *s, struct txn *x)
     txn_mark(x);
 }
 
+static enum sw_task_reason reason_of_dependency(const char *text)
+{
+    if (fnmatch("waiting for service * to be created", text, 0) == 0)
+        return SW_REASON_DEPENDENCY_MISSING;
+    if (fnmatch("waiting for service * to be updated after its rollback", text, 0) == 0)
+        return SW_REASON_DEPENDENCY_ROLLED_BACK;
+    if (fnmatch("waiting for service * to *", text, 0) == 0 ||
+        strcmp(text, "waiting for its dependencies") == 0)
+        return SW_REASON_DEPENDENCY;
+    return SW_REASON_NONE;
+}
+
 /* The scheduler explains pending tasks anew, and nodes repeat their statuses to a new leader. That leaves
  * the statuses that the orchestrator has written. */
 static void convert_tasks(const struct view_service *s, struct txn *x)
@@ -57,8 +70,8 @@ static void convert_tasks(const struct view_service *s, struct txn *x)
 
         if (status_state(t->t) != SWARM__V1__TASK_STATE__TASK_READY)
             continue;
-        reason = status_reason_of_old_text(t->t->status->err);
-        if (sw_reason_is_dependency(reason) && reason != t->t->status->reason) {
+        reason = reason_of_dependency(t->t->status->err);
+        if (reason != SW_REASON_NONE && reason != t->t->status->reason) {
             txn_edit_task(x, t)->status->reason = reason;
             txn_mark(x);
         }
@@ -69,10 +82,10 @@ static enum sw_task_reason reason_of_unavailable(const char *text)
 {
     if (text[0] == '\0')
         return SW_REASON_NONE;
-    if (fnmatch(SW_TASK_REPLICA_PLANNED "*", text, 0) == 0)
+    if (fnmatch("it is being *", text, 0) == 0)
         return strchr(text, ';') != NULL ? SW_REASON_REPLICA_STALLED : SW_REASON_REPLICA_PLANNED;
-    return fnmatch(SW_TASK_REPLICA_UNSUPPORTED "*", text, 0) == 0 ? SW_REASON_REPLICA_UNSUPPORTED
-                                                                  : SW_REASON_REPLICA_UNAVAILABLE;
+    return fnmatch("no node can hold a copy: *", text, 0) == 0 ? SW_REASON_REPLICA_UNSUPPORTED
+                                                               : SW_REASON_REPLICA_UNAVAILABLE;
 }
 
 /* A refused node repeats its request, which sets that code. */
@@ -83,27 +96,22 @@ static Swarm__V1__NodeStatus__Reason reason_of_node(const Swarm__V1__Node *n)
     return node_is_ready(n) ? NODE_REASON(OTHER) : node_reason(n);
 }
 
-bool convert_node_reasons(const struct view *v, struct txn *x)
+static void convert_nodes(const struct view *v, struct txn *x)
 {
-    bool is_needed = false;
-
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
 
-        if (reason_of_node(n->n) == node_reason(n->n))
-            continue;
-        is_needed = true;
-        if (x != NULL) {
+        if (reason_of_node(n->n) != node_reason(n->n)) {
             txn_edit_node(x, n)->status->reason = reason_of_node(n->n);
             txn_mark(x);
         }
     }
-    return is_needed;
 }
 
 void convert_reasons(const struct view *v, struct txn *x)
 {
+    convert_nodes(v, x);
     sw_list_each(l, view_list(v, VIEW_SERVICE))
     {
         const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));

@@ -8,7 +8,7 @@
 #include "manager/volume/project.h"
 #include "proto/pb.h"
 
-/* A leader of 1.9 may have changed a record again after its conversion. */
+/* In the state of a cluster that had leaders of 1.9 and 2.0, one record can have parts of both formats. */
 static bool is_old(const Swarm__V1__Volume *record)
 {
     bool found = record->epoch != 0 || record->chosen_epoch != 0;
@@ -20,16 +20,6 @@ static bool is_old(const Swarm__V1__Volume *record)
                 copy->stamp != NULL || copy->candidate || copy->unwritten || copy->no_data;
     }
     return found;
-}
-
-bool convert_volume_records_is_needed(const struct view *v)
-{
-    sw_list_each(l, view_list(v, VIEW_VOLUME))
-    {
-        if (is_old(sw_list_entry(l, struct view_object, link)->msg))
-            return true;
-    }
-    return false;
 }
 
 static bool is_of_project(const struct view *v, const Swarm__V1__Volume *record,

@@ -10,8 +10,8 @@ import pytest
 from helpers.cli import BIN
 from helpers.own_names import TOP
 
-PREVIOUS = "7031de1b"  # 1.9
-TOO_OLD = "23352ca7"  # 1.8, which does not work with this release
+PREVIOUS = "3c3a91c9"  # 2.0
+TOO_OLD = "7031de1b"  # 1.9, which does not work with this release
 PROGRAMS = ("swarm", "swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack", "swarm-logger",
             "swarm-registry", "swarm-tls", "swarm-acme", "swarm-snapshot", "swarm-socket", "swarm-htpasswd")
 CACHE = os.path.expanduser("~/.cache/swarm-releases")

@@ -27,7 +27,7 @@ from helpers.own_names import TOP, own_folder
 from helpers.task_files import QUICK, inside
 
 STATES = os.path.join(TOP, "tests/integration/states")
-RELEASE = 16  # SW_RELEASE
+RELEASE = 17  # SW_RELEASE
 FIRST, SECOND, THIRD, FOURTH, FIFTH = COMMITS = ("2f81214", "7a342ee", "17b1dbc", "3719a298", "23352ca7")
 CLUSTERS = ("cluster-7031de1b-basic", "cluster-7031de1b-full")
 REPLICATED = ("replicated-7031de1b",)

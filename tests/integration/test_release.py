@@ -125,8 +125,8 @@ def test_rpm_and_its_repository_are_signed(release, tmp_path):
 
 
 @pytest.mark.parametrize("installed, unit, refused", [
-    ("1.8.0+git1", "active", True), ("1.7.0+git1", "active", True), ("1.8.0+git1", "inactive", False),
-    ("1.9.0+git1", "active", False), ("2.0.0", "active", False), (None, None, False),
+    ("1.9.0+git1", "active", True), ("1.7.0+git1", "active", True), ("1.9.0+git1", "inactive", False),
+    ("2.0.0+git1", "active", False), ("3.0.0", "active", False), (None, None, False),
 ])
 def test_rpm_refuses_a_running_node_that_is_too_old(tmp_path, installed, unit, refused):
     script = run("rpmspec", "--query", "--queryformat=%{PREIN}", "--define=swarm_version 1", "--define=swarm_license X",
@@ -136,20 +136,20 @@ def test_rpm_refuses_a_running_node_that_is_too_old(tmp_path, installed, unit, r
         (tmp_path / name).write_text(f"#!/bin/sh\necho {output}\n")
         (tmp_path / name).chmod(0o755)
     r = subprocess.run(["/bin/sh", "-c", script], env={"PATH": tmp_path}, capture_output=True, text=True, timeout=10)
-    message = ("swarmd: n1 runs a release before swarm 1.9, which does not work with 2.0: upgrade to 1.9 first, "
-               "or stop swarm there, install 2.0 and reboot\n")
+    message = ("swarmd: n1 runs a release before swarm 2.0, which does not work with 3.0: upgrade to 2.0 first, "
+               "or stop swarm there, install 3.0 and reboot\n")
     assert (r.returncode, r.stderr) == ((1, message) if refused else (0, ""))
 
 
 @pytest.mark.parametrize("installed, new, active, refused", [
-    ("1.8.0+git1", "2.0.0", "true", True), ("1.8.0+git1", "2.0.0", "false", False),
-    ("1.8.0+git1", "1.9.0+git1", "true", False), ("1.9.0+git1", "2.0.0", "true", False), ("", "2.0.0", "true", False),
+    ("1.9.0+git1", "3.0.0", "true", True), ("1.9.0+git1", "3.0.0", "false", False),
+    ("1.9.0+git1", "2.0.0+git1", "true", False), ("2.0.0+git1", "3.0.0", "true", False), ("", "3.0.0", "true", False),
 ])
 def test_tarball_does_not_replace_a_running_node_that_is_too_old(installed, new, active, refused):
     functions = run("sed", "-n", "/^is_older()/p; /^check_running_release()/,/^}/p", TOP / "deploy/install")
     script = f'{functions}\ndie() {{ echo "$*"; exit 1; }}\nsystemctl() {{ {active}; }}\ncheck_running_release "$@"'
     r = subprocess.run(["/bin/sh", "-c", script, "-", installed, new], capture_output=True, text=True, timeout=10)
-    assert (r.returncode, "upgrade to 1.9 first" in r.stdout, r.stderr) == (int(refused), refused, "")
+    assert (r.returncode, "upgrade to 2.0 first" in r.stdout, r.stderr) == (int(refused), refused, "")
 
 
 def test_rpm_requires_the_shared_libraries_by_soname(release, linked, tmp_path):

@@ -17,15 +17,12 @@
 #include "common/rules/node/software.h"
 
 #define OLDEST_SHIM "1.7" /* see README.md */
-#define NAMED_MAX   4     /* containers in the message */
 #define VERSION_MS  10000
 
 struct search {
     const struct upgrade_node *node;
     struct stat last; /* the executable that was last asked, which most shims share */
-    bool last_is_old;
-    size_t running, old;
-    struct sw_buf *names;
+    bool has_shim, has_old_shim;
 };
 
 /* Whether the process @pid, which is a @program, has a version before @than. Its file has usually been
@@ -55,7 +52,7 @@ static bool is_older(const struct upgrade_node *node, const char *program, pid_t
     return space != NULL && sw_version_is_older(space + 1, than);
 }
 
-static void visit_shim(void *arg, const char *id, pid_t pid)
+static void visit_shim(void *arg, const char *, pid_t pid)
 {
     SW_CLEANUP(sw_free_ptr) char *exe = sw_asprintf("/proc/%d/exe", (int)pid);
     struct search *s = arg;
@@ -64,11 +61,9 @@ static void visit_shim(void *arg, const char *id, pid_t pid)
     if (stat(exe, &st) < 0)
         return; /* it has just exited */
     if (st.st_dev != s->last.st_dev || st.st_ino != s->last.st_ino)
-        s->last_is_old = is_older(s->node, "swarm-shim", pid, OLDEST_SHIM);
+        s->has_old_shim |= is_older(s->node, "swarm-shim", pid, OLDEST_SHIM);
     s->last = st;
-    s->running++;
-    if (s->last_is_old && s->old++ < NAMED_MAX)
-        sw_buf_printf(s->names, "%s%.12s", s->old > 1 ? ", " : "", id);
+    s->has_shim = true;
 }
 
 /* Each swarmd starts its own swarm-socket, which outlives it. */
@@ -82,21 +77,11 @@ static bool last_swarmd_was_too_old(const struct upgrade_node *node)
 int upgrade_check(const struct upgrade_node *node, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *bundles = sw_asprintf("%s/containers", node->state_dir);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf names = SW_BUF_INIT;
-    struct search s = { .node = node, .names = &names };
-    struct sw_err refusal;
+    struct search s = { .node = node };
 
     if (container_each_shim(bundles, visit_shim, &s, err) < 0)
         return err->code;
-    if (s.old == 0)
-        return s.running > 0 && last_swarmd_was_too_old(node)
-                   ? sw_release_admit(node->hostname, 0, SW_RELEASE, err)
-                   : 0;
-    if (s.old > NAMED_MAX)
-        sw_buf_printf(&names, " and %zu more", s.old - NAMED_MAX);
-    (void)sw_release_admit(node->hostname, 0, SW_RELEASE, &refusal);
-    return sw_err_set(err, refusal.code,
-                      "%s; with " SW_RELEASE_PREVIOUS_NAME ", restart the containers that a "
-                      "release before " OLDEST_SHIM " has started: %s",
-                      refusal.msg, sw_buf_str(&names));
+    if (s.has_old_shim || (s.has_shim && last_swarmd_was_too_old(node)))
+        return sw_release_admit(node->hostname, 0, SW_RELEASE, err);
+    return 0;
 }

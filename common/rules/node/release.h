@@ -13,15 +13,15 @@
 #include "common/base/err.h"
 #include "common/base/strs.h"
 
-#define SW_RELEASE               16u
-#define SW_RELEASE_NAME          "2.0"
-#define SW_RELEASE_PREVIOUS      15u
-#define SW_RELEASE_PREVIOUS_NAME "1.9"
+#define SW_RELEASE               17u
+#define SW_RELEASE_NAME          "3.0"
+#define SW_RELEASE_PREVIOUS      16u
+#define SW_RELEASE_PREVIOUS_NAME "2.0"
 
 /* In the requests of the program "swarm" and the answers of the API, from 2.0 on. */
 #define SW_RELEASE_HEADER "Swarm-Release"
 
-/** sw_release_of_version() - the number of a version of swarm, such as "1.9.0+git20270104". It is 0
+/** sw_release_of_version() - the number of a version of swarm, such as "2.0.0+git20270110". It is 0
  * for any version before the previous release, and SW_RELEASE + 1 for any after this one. */
 uint32_t sw_release_of_version(const char *version);
 

@@ -6,7 +6,7 @@
  *   swarm-bind.srv.shop                  the path /srv/shop of the host
  *   swarm-anonymous.db.1.var.lib.data    the path /var/lib/data in slot 1 of the service db
  *
- * Only the nodes of 1.9 save the second kind. A path that cannot be read back from such a name gets a hash at the end. The names are stored in
+ * Only backups of 1.9 have the second kind. A path that cannot be read back from such a name gets a hash at the end. The names are stored in
  * repositories, so they must never change. */
 #ifndef SWARM_COMMON_RULES_SERVICE_BACKUP_MOUNT_H
 #define SWARM_COMMON_RULES_SERVICE_BACKUP_MOUNT_H

@@ -10,7 +10,6 @@
 #include "manager/https/policy/proxy_service.h"
 #include "manager/view/job/manual_run.h"
 #include "manager/view/job/one_off.h"
-#include "manager/view/node/release.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
 #include "manager/view/stack/stack.h"
@@ -171,8 +170,7 @@ int control_one_off(struct control *c, const struct view_service *s,
 static int stop_stack_make(struct control *c, void *name, const struct view_object *o,
                            struct txn *x, struct sw_err *err)
 {
-    if (release_check(c->view, "stopping a stack", err) < 0 ||
-        stack_stop(x, c->view, name, sw_now_ns(), err) < 0)
+    if (stack_stop(x, c->view, name, sw_now_ns(), err) < 0)
         return err->code;
     (void)txn_edit(x, o);
     return 0;

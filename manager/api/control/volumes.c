@@ -7,7 +7,6 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "manager/api/control/submit.h"
-#include "manager/view/node/release.h"
 
 struct move {
     struct volume_moves *moves;
@@ -124,8 +123,7 @@ int control_volume_restore(struct control *c, const Swarm__V1__VolumeRestore *re
     record.started_ns = sw_now_ns();
     record.restored_ns = cluster != NULL ? cluster->restored_ns : 0;
     if (lost == NULL ? volume_restore_create(c->view, id, &record, x, err) < 0
-                     : release_check(c->view, "the restore of a lost node", err) < 0 ||
-                           volume_restore_lost_node(c->view, id, &record, x, lost, err) < 0) {
+                     : volume_restore_lost_node(c->view, id, &record, x, lost, err) < 0) {
         txn_free(x);
         return err->code;
     }

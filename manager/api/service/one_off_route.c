@@ -9,7 +9,6 @@
 #include "manager/api/commit.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/view/job/one_off.h"
-#include "manager/view/node/release.h"
 #include "manager/view/predicates.h"
 
 /* @text: a slot, or the node of a task; "" for the first. */
@@ -37,8 +36,7 @@ static int read_request(const struct api *a, struct http_request *req, const Swa
 {
     json_auto_t *body = NULL;
 
-    if (release_check(a->view, "a one-off command", err) < 0 || proxy_service_protect(s, err) < 0 ||
-        http_body_json(req, false, &body, err) < 0 ||
+    if (proxy_service_protect(s, err) < 0 || http_body_json(req, false, &body, err) < 0 ||
         docker_json_check(body, "User", JSON_STRING, "User", err) < 0 ||
         docker_json_check(body, "Dir", JSON_STRING, "Dir", err) < 0 ||
         docker_json_check(body, "Replica", JSON_STRING, "Replica", err) < 0 ||

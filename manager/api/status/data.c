@@ -19,10 +19,6 @@ static void set_name(json_t *item, const struct data_place *p)
     if (p->kind == DATA_MOUNT_BIND) {
         api_put_text(item, "Type", "bind");
         api_put_text(item, "Name", p->host_path);
-    } else if (p->kind == DATA_MOUNT_ANONYMOUS) {
-        api_put_text(item, "Type", "anonymous");
-        api_put_text(item, "Name", p->target);
-        api_put_text(item, "Volume", p->volume);
     } else {
         api_put_text(item, "Type", "volume");
         api_put_text(item, "Name", p->volume);

@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/rules/node/release.h"
 #include "common/rules/service/backup.h"
 #include "common/rules/service/backup_mount.h"
 #include "common/rules/service/volume_name.h"
@@ -143,9 +142,7 @@ static struct data_place *find_volume(const struct node_search *s, const char *n
 {
     struct entry *e = sw_strmap_get(&s->entries, name);
 
-    return e != NULL && e->place.kind != DATA_MOUNT_BIND && e->place.kind != DATA_MOUNT_ANONYMOUS
-               ? &e->place
-               : NULL;
+    return e != NULL && e->place.kind != DATA_MOUNT_BIND ? &e->place : NULL;
 }
 
 static void add_backup(struct node_search *s, const Swarm__V1__SnapshotVolume *backup)
@@ -166,23 +163,15 @@ static void add_backup(struct node_search *s, const Swarm__V1__SnapshotVolume *b
 
 /* ---- the mounts that a node has reported ----------------------------------------------------- */
 
-static char *path_key(const char *service, const char *target, bool anonymous)
+static char *path_key(const char *service, const char *target)
 {
-    return sw_asprintf("%s\n%s\n%s", service, target, anonymous ? "anonymous" : "host");
+    return sw_asprintf("%s\n%s", service, target);
 }
 
 static struct data_place *place_of_report(struct node_search *s, const Swarm__V1__NodeMount *m)
 {
-    SW_CLEANUP(sw_free_ptr) char *key = NULL;
-    struct data_place *p;
+    struct data_place *p = find_volume(s, m->volume);
 
-    if (m->host_path[0] == '\0') {
-        key = sw_asprintf("%s\n%s\n%s", m->service, m->target, m->volume);
-        p = place_of(s, key, DATA_MOUNT_ANONYMOUS);
-        p->volume = m->volume[0] != '\0' ? m->volume : NULL;
-        return p;
-    }
-    p = find_volume(s, m->volume);
     if (p != NULL)
         p->kind = DATA_MOUNT_FOLDER;
     else
@@ -197,8 +186,10 @@ static void add_report(struct node_search *s, const Swarm__V1__NodeMount *m)
         view_as_service(view_by_name(s->view, VIEW_SERVICE, m->service));
     struct data_place *p;
 
+    if (m->host_path[0] == '\0') /* an anonymous volume, in a report that 1.9 has stored */
+        return;
     if (!m->ended) {
-        sw_strs_take(&s->keys, path_key(m->service, m->target, m->host_path[0] == '\0'));
+        sw_strs_take(&s->keys, path_key(m->service, m->target));
         sw_strmap_set(&s->reported, s->keys.v[s->keys.n - 1], s);
     }
     if (service == NULL || m->content == MOUNT_CONTENT(SPECIAL) ||
@@ -264,21 +255,18 @@ static void add_volume_mount(struct node_search *s, const struct view_task *t,
     add_writer(p, t->service, m->target);
 }
 
-static void add_unreported_mount(struct node_search *s, const struct view_task *t,
-                                 const Swarm__V1__Mount *m, enum data_mount_kind kind)
+static void add_unreported_bind(struct node_search *s, const struct view_task *t,
+                                const Swarm__V1__Mount *m)
 {
-    const bool anonymous = kind == DATA_MOUNT_ANONYMOUS;
-    SW_CLEANUP(sw_free_ptr)
-    char *key = path_key(t->service->s->spec->annotations->name, m->target, anonymous);
+    SW_CLEANUP(sw_free_ptr) char *key = path_key(t->service->s->spec->annotations->name, m->target);
     struct data_place *p;
 
     if (sw_strmap_get(&s->reported, key) != NULL)
         return;
-    p = place_of(s, anonymous ? key : m->source, kind);
+    p = place_of(s, m->source, DATA_MOUNT_BIND);
     p->ended = false;
     p->unchanged = false;
-    if (!anonymous)
-        p->host_path = m->source;
+    p->host_path = m->source;
     add_writer(p, t->service, m->target);
 }
 
@@ -300,7 +288,6 @@ static void add_task(struct node_search *s, const struct view_task *t)
     const Swarm__V1__TaskSpec *spec = ended ? t->service->s->spec->task : view_task_spec(t, NULL);
     const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
     const Swarm__V1__TaskData *data = t->t->status != NULL ? t->t->status->data : NULL;
-    const Swarm__V1__NodeDescription *d = s->node->n->description;
 
     for (size_t i = 0; data != NULL && i < data->n_image_volumes; i++)
         add_slot_volume(s, t, data->image_volumes[i]);
@@ -308,11 +295,11 @@ static void add_task(struct node_search *s, const struct view_task *t)
         const Swarm__V1__Mount *m = c->mounts[i];
         const enum data_mount_kind kind = m->read_only ? DATA_MOUNT_NONE : data_mount_kind(m);
 
-        if (kind == DATA_MOUNT_ANONYMOUS && d != NULL && d->release > SW_RELEASE_PREVIOUS) {
+        if (kind == DATA_MOUNT_ANONYMOUS) {
             add_slot_volume(s, t, m->target);
-        } else if (kind == DATA_MOUNT_BIND || kind == DATA_MOUNT_ANONYMOUS) {
+        } else if (kind == DATA_MOUNT_BIND) {
             if (!ended)
-                add_unreported_mount(s, t, m, kind);
+                add_unreported_bind(s, t, m);
         } else if (kind != DATA_MOUNT_NONE) {
             add_volume_mount(s, t, m);
         }

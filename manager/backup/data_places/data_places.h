@@ -11,14 +11,14 @@
 #include "swarm/v1/snapshot.pb-c.h"
 
 struct data_place {            /* borrowed for the call; a string is NULL where it does not apply */
-    enum data_mount_kind kind; /* never DATA_MOUNT_NONE */
+    enum data_mount_kind kind; /* neither DATA_MOUNT_NONE nor DATA_MOUNT_ANONYMOUS */
     const struct view_node *node;    /* NULL for a replicated volume */
-    const char *volume;              /* an anonymous one has a name only if it is not empty */
+    const char *volume;              /* its name */
     const char *host_path;           /* a template if the node has not reported it */
     const char *target;              /* the path in the container of a service that writes to it */
     struct sw_strs services;         /* that write to it and have a task on its node; sorted */
     Swarm__V1__MountContent content; /* never MOUNT_SPECIAL */
-    bool ended;     /* only tasks that have ended mount this path or anonymous volume */
+    bool ended;                      /* only tasks that have ended mount this path */
     bool unchanged; /* a path of the host in which no task of these services has changed anything */
     bool incomplete; /* the node's search has failed or reached a limit */
 

@@ -41,26 +41,18 @@ struct exclusive {
 
     struct view_loader services;
     struct keys outdated; /* services that may need exclusive_amend() */
-    bool awaits_upgrade;  /* one of them was dropped, because a node is not upgraded */
 };
-
-static void load_services(struct exclusive *e)
-{
-    static const enum view_kind kinds[] = { VIEW_SERVICE };
-
-    e->awaits_upgrade = false;
-    view_loader_start(&e->services, kinds, SW_ARRAY_LEN(kinds));
-}
 
 struct exclusive *exclusive_new(const struct view *v, int64_t now_ns)
 {
+    static const enum view_kind kinds[] = { VIEW_SERVICE };
     struct exclusive *e = sw_calloc(1, sizeof(*e));
 
     e->view = v;
     e->elected_ns = now_ns;
     e->scan_ns = INT64_MAX;
     sw_list_init(&e->occupants.all);
-    load_services(e);
+    view_loader_start(&e->services, kinds, SW_ARRAY_LEN(kinds));
     return e;
 }
 
@@ -128,8 +120,6 @@ static void note_default(void *arg, const struct view_change *c)
 {
     struct exclusive *e = arg;
 
-    if (c->kind == VIEW_CLUSTER && e->awaits_upgrade)
-        load_services(e);
     if (c->after == NULL)
         return;
     if (c->kind == VIEW_SERVICE) {
@@ -424,10 +414,9 @@ static bool amend_services(struct exclusive *e, struct txn *x)
 
         if (s == NULL || !exclusive_is_outdated(e->view, s, NULL))
             continue;
-        if (txn_peek(x, key) != NULL || txn_is_deleted(x, key) || exclusive_amend(e->view, s, x))
-            check_default(e, s, NULL); /* the transaction may be refused */
-        else
-            e->awaits_upgrade = true;
+        if (txn_peek(x, key) == NULL && !txn_is_deleted(x, key))
+            exclusive_amend(s, x);
+        check_default(e, s, NULL); /* the transaction may be refused */
     }
     return !loaded || e->outdated.n > 0;
 }

@@ -11,7 +11,6 @@
 #include "common/rules/settings/settings.h"
 #include "manager/view/each.h"
 #include "manager/view/exclusive.h"
-#include "manager/view/node/release.h"
 #include "manager/view/node_index.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
@@ -99,11 +98,6 @@ static bool is_in_effect(const struct view *v, const Swarm__V1__ServiceSpec *spe
 
 void exclusive_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec)
 {
-    struct sw_err mixed;
-
-    /* A leader of the previous release does not know the default, and would replace the tasks. */
-    if (release_check(v, "", &mixed) < 0)
-        return;
     spec->task->container->exclusive_lease_ns =
         is_in_effect(v, spec) ? setting(spec, SW_LABEL_EXCLUSIVE_LEASE) : 0;
 }
@@ -130,20 +124,14 @@ bool exclusive_is_outdated(const struct view *v, const struct view_service *s,
                                    : is_default(v, spec, s, node);
 }
 
-bool exclusive_amend(const struct view *v, const struct view_service *s, struct txn *x)
+void exclusive_amend(const struct view_service *s, struct txn *x)
 {
-    Swarm__V1__Service *edit;
-    struct sw_err ignored;
+    Swarm__V1__Service *edit = txn_edit_service(x, s);
 
-    /* A leader of 1.9 may take the tasks for outdated, and replace them. */
-    if (release_check(v, "", &ignored) < 0)
-        return false;
-    edit = txn_edit_service(x, s);
     rollout_amend(edit);
     edit->spec->task->container->exclusive_lease_ns =
         exclusive_service(s->s) ? 0 : setting(edit->spec, SW_LABEL_EXCLUSIVE_LEASE);
     txn_mark(x);
-    return true;
 }
 
 /* ---- start-first ----------------------------------------------------------------------------- */

@@ -19,9 +19,8 @@ bool exclusive_lease_is_unused(const struct view *v, const Swarm__V1__ServiceSpe
  * Only the report of @node is read, or those of the nodes of all its tasks if @node is NULL. */
 bool exclusive_is_outdated(const struct view *v, const struct view_service *s,
                            const struct view_node *node);
-/** exclusive_amend() - add the correction of the outdated @s to @x. It replaces no task.
- * Return: false if that must wait until all nodes are upgraded. */
-bool exclusive_amend(const struct view *v, const struct view_service *s, struct txn *x);
+/** exclusive_amend() - add the correction of the outdated @s to @x. It replaces no task. */
+void exclusive_amend(const struct view_service *s, struct txn *x);
 
 /** exclusive_check_order() - refuse start-first in the named @spec if it gives a mount a second writer,
  * unless the label swarm.exclusive is set. @was: the specification that @spec replaces, or NULL. If it has

@@ -72,7 +72,7 @@ static void make_swarm(int nodes, int managers)
         json_array_append_new(
             js_get(facts, "Nodes"),
             parse("{'ID':'id%d','Selected':true,'Status':{'State':'ready','Addr':'host%d'},"
-                  "'Description':{'Hostname':'node%d','Engine':{'EngineVersion':'2.0.0'}},"
+                  "'Description':{'Hostname':'node%d','Engine':{'EngineVersion':'3.0.0'}},"
                   "'Clock':{'Offset':0.0,'Uncertainty':0.001},'Facts':{'Time':%lld,'Problems':[],"
                   "'VXLAN':{'Paths':[]},"
                   "'Machine':{'Items':[]},'Network':{'DataPort':4789,'Chains':[]},"
@@ -407,13 +407,13 @@ static void two_managers_are_a_warning(void **state)
 static void nodes_of_the_previous_release_are_named_as_those_that_deploys_wait_for(void **state)
 {
     static const char *const cases[][2] = {
-        { "'1.9.0+git20270104'", "Deploys are refused until these nodes run swarm 2.0" },
-        { "'2.0.0'", "Nodes run an older version than others" },
+        { "'2.0.0+git20270110'", "Deploys are refused until these nodes run swarm 3.0" },
+        { "'3.0.0'", "Nodes run an older version than others" },
     };
 
     (void)state;
     for (int n = 1; n <= 3; n++)
-        set(n, "Description.Engine.EngineVersion", "'2.0.1'");
+        set(n, "Description.Engine.EngineVersion", "'3.0.1'");
     for (size_t i = 0; i < 2; i++) {
         set(4, "Description.Engine.EngineVersion", cases[i][0]);
         expect("Findings", "warning versions node4: swarm node upgrade --all PACKAGE");

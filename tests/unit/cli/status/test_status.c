@@ -218,10 +218,10 @@ static void restored_cluster_is_not_said_to_have_no_backup(void **state)
 static void mounts_are_listed_and_only_those_with_data_count_as_unprotected(void **state)
 {
     static const char *const items[] = {
-        "{'Type':'anonymous','Name':'/data','Content':'empty','Services':['redis']}",
+        "{'Type':'bind','Name':'/data','Content':'empty','Services':['redis']}",
         "{'Type':'bind','Name':'/srv/logs','Content':'data','Declared':'disposable'}",
         "{'Type':'bind','Name':'/srv/db','Content':'unknown','Services':['db','dump']}",
-        "{'Type':'anonymous','Name':'/pg','Content':'data','Ended':true,'Services':['pg']}",
+        "{'Type':'bind','Name':'/pg','Content':'data','Ended':true,'Services':['pg']}",
     };
 
     (void)state;
@@ -234,12 +234,12 @@ static void mounts_are_listed_and_only_those_with_data_count_as_unprotected(void
     }
     expect(STATUS_HEALTHY,
            "Data      2 not protected, 2 empty or disposable:\n"
-           "            n:/pg        not protected: anonymous volume of an ended task of pg\n"
+           "            n:/pg        not protected: bind mount of an ended task of pg\n"
            "            n:/srv/db    not protected: bind mount of db, dump; content unknown\n"
-           "            n:/data      empty: anonymous volume of redis\n"
+           "            n:/data      empty: bind mount of redis\n"
            "            n:/srv/logs  disposable: bind mount\n"
            "\n"
-           "No problems, but 1 volume is not protected, 1 bind mount is not protected.\n");
+           "No problems, but 2 bind mounts are not protected.\n");
 }
 
 static size_t count_lines(size_t columns)

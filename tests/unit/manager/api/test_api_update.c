@@ -596,7 +596,7 @@ static void proxy_is_listed_only_for_our_client_or_on_request(void **state)
 
 /* ---- a cluster with a node of the previous release ---- */
 
-#define MIXED       "needs swarm 2.0 on every node, and it is missing on a:"
+#define MIXED       "needs swarm 3.0 on every node, and it is missing on a:"
 #define NEW_SERVICE "{\"Name\":\"new\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"a\"}}}"
 
 static void set_release(uint64_t key, uint32_t release)
@@ -608,23 +608,15 @@ static void set_release(uint64_t key, uint32_t release)
     model_commit(&f.m, x);
 }
 
-/* As 1.9 stored it. This release would close its first port, and make it exclusive. */
+/* Its first port is open, as 1.9 stored it. The default would close it. */
 static uint64_t a_database(void)
 {
     Swarm__V1__Service *s = build_service("db", 1);
-    Swarm__V1__ContainerSpec *c = s->spec->task->container;
-    Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
 
     build_publish(s, 5432, 5432, false);
     build_publish(s, 9187, 9187, false);
     pb_set_string(&s->spec->endpoint->ports[1]->host_ip, "127.0.0.1");
     pb_set_string(&s->spec->task->runtime, "container");
-    m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
-    m->has_volume_options = true;
-    pb_set_string(&m->source, "data");
-    pb_set_string(&m->target, "/data");
-    pb_set_string(&m->volume_driver, "rexray");
-    pb_add(&c->n_mounts, &c->mounts, m);
     return model_create(&f.m, VIEW_SERVICE, s);
 }
 
@@ -743,7 +735,7 @@ static void swarm_shows_its_release(void **state)
     (void)state;
     set_release(a_manager(), SW_RELEASE_PREVIOUS);
     answer_ask(&a, t.router, "GET", "/swarm", NULL);
-    answer_is(&a, 200, "\"Release\":15");
+    answer_is(&a, 200, "\"Release\":16");
 }
 
 int main(void)

@@ -540,8 +540,8 @@ static void reported_mounts_are_listed_with_their_content(void **state)
     (void)report_mount(n, "/socket", "/srv/agent", MOUNT_CONTENT(SPECIAL));
     report_mount(n, "/nas", "/mnt/nas", MOUNT_CONTENT(UNKNOWN))->remote = true;
     report_mount(n, "/init", "/srv/init", MOUNT_CONTENT(HAS_DATA))->unchanged = true;
-    m = report_mount(n, "/data", "", MOUNT_CONTENT(HAS_DATA));
-    pb_set_string(&m->volume, "abc");
+    (void)report_mount(n, "/old", "", MOUNT_CONTENT(HAS_DATA)); /* as 1.9 has stored it */
+    m = report_mount(n, "/data", "/srv/old", MOUNT_CONTENT(HAS_DATA));
     m->ended = true;
     pb_set_string(&report_mount(n, "", "", MOUNT_CONTENT(UNKNOWN))->service, "");
     model_commit(&f.m, x);
@@ -554,8 +554,8 @@ static void reported_mounts_are_listed_with_their_content(void **state)
                    "'Protection':[],'Services':['db'],'Type':'bind'},"
                    "{'Content':'data','Hostname':'node1','Name':'/srv/init','Protection':[],"
                    "'Services':['db'],'Type':'bind','Unchanged':true},"
-                   "{'Content':'data','Ended':true,'Hostname':'node1','Name':'/data',"
-                   "'Protection':[],'Services':['db'],'Type':'anonymous','Volume':'abc'}]}");
+                   "{'Content':'data','Ended':true,'Hostname':'node1','Name':'/srv/old',"
+                   "'Protection':[],'Services':['db'],'Type':'bind'}]}");
 }
 
 /* ---- the loss of one node ---- */

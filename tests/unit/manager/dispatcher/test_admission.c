@@ -299,7 +299,7 @@ static void old_release_is_refused_and_keeps_its_tasks_while_it_retries(void **s
         pass(5000);
         n = view_node(f.m.view, f.node)->n;
         assert_int_equal(n->status->state, NODE_STATE(DISCONNECTED));
-        assert_non_null(strstr(n->status->message, "upgrade to 1.9 first"));
+        assert_non_null(strstr(n->status->message, "upgrade to 2.0 first"));
         assert_int_equal(n->description->release, SW_RELEASE);
     }
     assert_int_equal(proposals.attempts, 2); /* the first session, and the first refusal */

@@ -18,7 +18,7 @@ static unsigned migrate(void)
 
         txn_free(x);
         assert_in_range(count, 0, 1000);
-        assert_true(is_old || view_cluster(m.view)->release >= 15);
+        assert_true(is_old || view_cluster(m.view)->release >= 16);
         if (is_done) {
             assert_false(is_old);
             model_new_leader(&m);
@@ -48,21 +48,20 @@ static void set_release(uint64_t node, uint32_t release)
     model_commit(&m, x);
 }
 
-static void number_rises_to_15_at_once_and_to_16_with_the_last_node(void **state)
+static void number_rises_to_16_at_once_and_to_17_with_the_last_node(void **state)
 {
     (void)state;
     set_cluster_default(&m, "swarm-initial-drain-volume", "move");
     set_cluster_default(&m, "room", "cellar");
-    set_release(n[2], 15);
-    assert_int_equal(migrate(), 1);
-    assert_int_equal(view_cluster(m.view)->release, 15);
-    assert_int_equal(view_cluster(m.view)->spec->annotations->n_labels, 2); /* for a downgrade */
-    assert_int_equal(migrate(), 0);
     set_release(n[2], 16);
     assert_int_equal(migrate(), 1);
     assert_int_equal(view_cluster(m.view)->release, 16);
     assert_int_equal(view_cluster(m.view)->spec->annotations->n_labels, 1);
     assert_string_equal(view_label(view_cluster(m.view)->spec->annotations, "room"), "cellar");
+    assert_int_equal(migrate(), 0);
+    set_release(n[2], 17);
+    assert_int_equal(migrate(), 1);
+    assert_int_equal(view_cluster(m.view)->release, 17);
     assert_false(migrate_is_needed(m.view));
 }
 
@@ -103,20 +102,31 @@ static void many_slot_records_survive_interruptions(void **state)
     }
 }
 
-static void node_that_has_left_gets_its_reason_code(void **state)
+static void store_that_it_has_left(uint64_t node)
 {
-    struct txn *x;
+    struct txn *x = model_begin(&m);
 
-    (void)state;
-    (void)migrate();
-    x = model_begin(&m);
-    pb_set_string(&txn_edit_node(x, view_node(m.view, n[0]))->status->message,
+    pb_set_string(&txn_edit_node(x, view_node(m.view, node))->status->message,
                   "has left the swarm");
     model_commit(&m, x);
-    assert_int_equal(migrate(), 1);
+}
+
+static void node_that_has_left_gets_its_reason_code(void **)
+{
+    store_that_it_has_left(n[0]);
+    (void)migrate();
     assert_int_equal(view_node(m.view, n[0])->n->status->reason,
                      SWARM__V1__NODE_STATUS__REASON__LEFT);
     assert_false(migrate_is_needed(m.view));
+}
+
+static void texts_of_a_state_with_the_number_16_are_not_interpreted(void **)
+{
+    set_release(n[2], 16);
+    (void)migrate();
+    store_that_it_has_left(n[0]);
+    assert_true(migrate_is_needed(m.view));
+    assert_int_equal(migrate(), 0);
 }
 
 static void node_that_listed_no_mounts_may_have_some(void **state)
@@ -191,10 +201,11 @@ static void departure_under_an_earlier_leader_is_diverged(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(number_rises_to_15_at_once_and_to_16_with_the_last_node),
+        T(number_rises_to_16_at_once_and_to_17_with_the_last_node),
         T(slot_record_chooses_among_the_copies),
         T(many_slot_records_survive_interruptions),
         T(node_that_has_left_gets_its_reason_code),
+        T(texts_of_a_state_with_the_number_16_are_not_interpreted),
         T(node_that_listed_no_mounts_may_have_some),
         T(image_names_of_the_first_release_precede_their_digest),
         T(record_that_an_earlier_leader_deleted_is_rebuilt_without_a_restart),

@@ -48,31 +48,31 @@ static int admit(uint32_t release)
 
 static void node_that_is_down_is_named_until_it_is_removed(void **state)
 {
-    const uint64_t gone = add("gone", 15);
+    const uint64_t gone = add("gone", 16);
 
     (void)state;
-    add("new", 16);
+    add("new", 17);
     model_node_state(&m, gone, NODE_STATE(DOWN));
     assert_int_equal(release_check(m.view, "a deploy", &err), SW_E_PRECONDITION);
     assert_non_null(
-        strstr(err.msg, "a deploy needs swarm 2.0 on every node, and it is missing on gone:"));
+        strstr(err.msg, "a deploy needs swarm 3.0 on every node, and it is missing on gone:"));
     model_node_remove(&m, gone);
     assert_int_equal(release_check(m.view, "a deploy", &err), 0);
 }
 
 static void previous_release_is_admitted_only_while_deploys_wait(void **state)
 {
-    const uint64_t old = add("old", 15);
+    const uint64_t old = add("old", 16);
 
     (void)state;
-    add("new", 16);
-    assert_int_equal(admit(15), 0);
-    assert_int_equal(admit(14), SW_E_PRECONDITION);
+    add("new", 17);
+    assert_int_equal(admit(16), 0);
+    assert_int_equal(admit(15), SW_E_PRECONDITION);
     assert_int_equal(release_admit(m.view, NULL, &err), SW_E_PRECONDITION);
     model_node_remove(&m, old);
-    assert_int_equal(admit(15), SW_E_PRECONDITION);
-    assert_int_equal(admit(16), 0);
+    assert_int_equal(admit(16), SW_E_PRECONDITION);
     assert_int_equal(admit(17), 0);
+    assert_int_equal(admit(18), 0);
 }
 
 int main(void)

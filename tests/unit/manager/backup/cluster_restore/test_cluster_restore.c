@@ -79,7 +79,7 @@ static void plan_is_refused_while_a_machine_runs_the_previous_release(void **sta
     assert_int_equal(restore_plan(m.view, manifest, x = model_begin(&m), &err), SW_E_PRECONDITION);
     txn_free(x);
     assert_non_null(
-        strstr(err.msg, "a restore needs swarm 2.0 on every node, and it is missing on new0"));
+        strstr(err.msg, "a restore needs swarm 3.0 on every node, and it is missing on new0"));
 }
 
 /* Return: the number of nodes that meet both constraints. */

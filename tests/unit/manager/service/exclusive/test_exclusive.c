@@ -534,8 +534,7 @@ static void set_release(uint64_t node, uint32_t release)
     model_commit(&m, x);
 }
 
-static void
-stored_service_becomes_exclusive_without_a_restart_when_all_nodes_are_upgraded(void **state)
+static void stored_service_becomes_exclusive_without_a_restart_also_during_an_upgrade(void **state)
 {
     const uint64_t last = model_node(&m, "c", 0, 0);
     uint64_t service, old;
@@ -545,8 +544,6 @@ stored_service_becomes_exclusive_without_a_restart_when_all_nodes_are_upgraded(v
     old = newest(service = model_create(&m, VIEW_SERVICE, on_nfs(build_service("db", 1))));
     model_run(&m);
     elect();
-    assert_false(is_exclusive(service));
-    set_release(last, SW_RELEASE);
     assert_true(is_exclusive(service));
     model_run(&m);
     assert_int_equal(newest(service), old);
@@ -639,7 +636,7 @@ int main(void)
         CASE(report_of_a_node_is_not_compared_with_all_tasks_of_a_service),
         CASE(only_a_single_writer_on_network_storage_is_exclusive_by_default),
         CASE(scaling_changes_the_default_and_keeps_the_first_task),
-        CASE(stored_service_becomes_exclusive_without_a_restart_when_all_nodes_are_upgraded),
+        CASE(stored_service_becomes_exclusive_without_a_restart_also_during_an_upgrade),
         CASE(folder_that_its_node_finds_on_a_file_server_makes_the_service_exclusive),
         CASE(start_first_with_a_writable_volume_is_refused),
     };

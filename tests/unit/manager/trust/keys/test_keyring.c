@@ -136,7 +136,7 @@ static void file_with_only_a_data_key_opens(void **state)
     pb_set_bytes(&file->data_key, a->keys[0]->key.data, a->keys[0]->key.len);
     assert_int_equal(vault_get(file, NULL, &s, &err), 0);
     assert_true(pb_equal(s->keyring, a));
-    assert_int_equal(s->keyring->release, 15);
+    assert_int_equal(s->keyring->release, 16);
     (void)opens(a);
     assert_int_equal(file->data_key.len, 0);
 }
@@ -147,9 +147,9 @@ static void joining_manager_raises_the_release_of_its_keyring(void **state)
     SW_CLEANUP(vault_free_ptr) Swarm__V1__ManagerSecrets *s = NULL;
 
     (void)state;
-    a->release = 14;
+    a->release = 15;
     assert_int_equal(vault_new(&s, a, &err), 0);
-    assert_int_equal(s->keyring->release, 15);
+    assert_int_equal(s->keyring->release, 16);
 }
 
 static void later_release_short_key_and_too_many_keys_are_refused(void **state)
