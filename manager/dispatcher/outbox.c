@@ -141,7 +141,6 @@ static void fill_info(struct message *m)
     i->node_key = m->s->node;
     i->role = n->role;
     i->availability = node_availability(n);
-    i->announces = true;
     lease_fill_info(d, i);
     i->min_serial = n->certificate != NULL ? n->certificate->min_serial : 0;
     for (size_t k = 0; k < n->n_standalone_endpoints; k++) {

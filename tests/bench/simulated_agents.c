@@ -318,7 +318,6 @@ static Swarm__V1__NodeDescription *describe(void *arg)
     d->data_port = 4789;
     d->data_workers = 1;
     d->ports_at_start = true;
-    d->reloads_files = true;
     d->release = SW_RELEASE;
     add_plugin(d, "Log", "json-file");
     add_plugin(d, "Network", "overlay");

@@ -200,7 +200,7 @@ def test_headers_of_a_route_are_set_and_removed_as_they_are_written(rig):
     text = "%[src] %ci \"a\", 'b'; \\n $HOME ${PROXY_SOCKET} # <<; add map values marker 1 %1"
     large = headers(**{f"x_{i}": "v" * 90 for i in range(32)})
     rig.update(routes=[
-        route("a.test/app", users=["ann:a"], blocked=True, blocked_below_level=14, hsts=True,
+        route("a.test/app", users=["ann:a"], hsts=True,
               request_headers=headers(x_text=text, x_user="", authorization="", x_forwarded_proto="other")),
         route("a.test/respond", hsts=True,
               response_headers=headers(x_text=text, server="", strict_transport_security="a")),

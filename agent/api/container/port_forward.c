@@ -354,8 +354,7 @@ static void on_container(struct http_request *req, void *arg)
     }
 }
 
-/* It uses the visualizer's Unix socket, because a published port can hide its TCP port. Clients of 1.9 let every
- * user of their computer connect, and do not ask for the full view. */
+/* It uses the visualizer's Unix socket, because a published port can hide its TCP port. */
 static void on_visualizer(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_free_ptr) char *path = NULL;

@@ -192,7 +192,6 @@ Swarm__V1__NodeDescription *describe_node(void *arg)
     d->system_memory_bytes = m->o.system_memory_bytes;
     d->data_workers = net_data_workers(m->with.net);
     d->ports_at_start = true;
-    d->reloads_files = true;
     d->ipv6 = access("/proc/sys/net/ipv6", F_OK) == 0;
     d->release = SW_RELEASE;
     d->machine_id = member_files_machine_id(&m->files);

@@ -363,7 +363,7 @@ static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_
         lost(s, &err);
         return;
     }
-    /* Only a leader before the previous release answers the request with whole tables. */
+    /* A leader before 2.0 accepts this node, but sends its tables in a form that it cannot read. */
     if (down->sequence == 1 && !down->differences) {
         (void)sw_release_admit("the leader", 0, 0, &err);
         err.code = SW_E_UNSUPPORTED; /* SW_E_PRECONDITION would start a renewal */
@@ -438,7 +438,6 @@ static int open_stream(struct session *s, struct sw_err *err)
         pb_set_string(&req->machine_boot_id, s->o.boot_id);
     if (s->o.list_restarting != NULL)
         s->o.list_restarting(s->o.arg, req);
-    req->acknowledges = true;
     for (size_t i = 0; s->keys != NULL && i < s->keys->n_keys; i++)
         pb_add(&req->n_data_keys, &req->data_keys, pb_clone(s->keys->keys[i]));
     req->installed_epoch = s->keys != NULL ? s->keys->installed_epoch : 0;

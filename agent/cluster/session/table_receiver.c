@@ -69,7 +69,6 @@ void table_receiver_reset(struct table_receiver *r)
 
 void table_receiver_open(struct table_receiver *r, Swarm__V1__SessionRequest *request)
 {
-    request->differences = true;
     sw_list_each(l, &r->tables)
     {
         struct table *t = sw_list_entry(l, struct table, link);

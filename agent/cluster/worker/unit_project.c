@@ -50,7 +50,7 @@ static const Swarm__V1__Mount *mount_of(const struct unit *u, size_t index)
     return unit_info(u).spec->container->mounts[index];
 }
 
-/* A leader of 1.9 does not say. */
+/* The list is empty in a task without a named project volume, and in one that 1.9 has stored. */
 static bool decides(const Swarm__V1__AssignedTask *t, size_t index)
 {
     return index >= t->n_decides_files || t->decides_files[index];

@@ -34,7 +34,6 @@ static int ask_where(const struct image_swarm *s, struct image_ref *ref,
     image_ref_default_tag(ref);
     image_ref_full(ref, reference);
     m.reference = ref->digest[0] != '\0' ? ref->digest : reference;
-    m.takes_digest = true;
     return s->ask_leader(s->arg, &call, err);
 }
 

@@ -29,7 +29,6 @@
 #define NETD_RETRY_MIN_MS  50u
 #define NETD_RETRY_MAX_MS  2000u
 #define NETD_KEY_DOMAIN    "swarm-netd-key-1" /* sw_sign()'s domain for start keys */
-#define NETD_SUITE_PATHS   (1u << 16)         /* in NodeDataKey.suites; 1.9 reads it */
 #define NETD_KEY_MSG_BYTES (16u + 8u + 32u + 4u)
 
 struct netd_client; /* opaque */

@@ -58,7 +58,7 @@ static void epoch_message(Swarm__V1__NetdEpochReply *m, struct netd_epoch_key *k
     m->epoch = key->epoch;
     m->start_key.data = key->start_key;
     m->start_key.len = sizeof(key->start_key);
-    m->suites = sw_aead_suites() | NETD_SUITE_PATHS;
+    m->suites = sw_aead_suites();
 }
 
 static const char *cipher_name(void)
@@ -81,13 +81,11 @@ static int do_hello(struct netd_control *c, const Swarm__V1__NetdHello *m, struc
     h->instance.data = c->instance;
     h->instance.len = sizeof(c->instance);
     h->workers = c->n_workers;
-    h->suites = sw_aead_suites() | NETD_SUITE_PATHS;
+    h->suites = sw_aead_suites();
     h->cipher = (char *)(uintptr_t)cipher_name();
     h->udp = netd_workers_have_udp(c->workers);
     h->udp_addr = c->udp_addr;
     h->udp_port = c->udp_port;
-    h->dns_tcp = true;
-    h->differences = true;
     h->n_keys = netd_keyring_epochs(c->keys, a->keys);
     h->keys = a->key_ptrs;
     for (size_t i = 0; i < h->n_keys; i++) {

@@ -119,7 +119,6 @@ static void set_usage(const struct volume_copy *c, Swarm__V1__ReplicaReport *r)
 static void set_proofs(const struct volume_copy *c, const struct drbd_status *s,
                        Swarm__V1__ReplicaReport *r)
 {
-    r->proves = true; /* a leader of 1.9 reads it */
     r->paired = c->record->paired;
     r->closed = c->record->closed;
     r->closed_kib = c->record->closed_kib;

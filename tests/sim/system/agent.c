@@ -101,7 +101,6 @@ static void follow_epochs(struct node *n, const Swarm__V1__DataPlaneKeys *plane)
         material[i][1] = n->host.index;
         swarm__v1__node_data_key__init(&keys[i]);
         keys[i].epoch = epochs[i];
-        keys[i].suites = NETD_SUITE_PATHS;
         keys[i].start_key = (ProtobufCBinaryData){ 32, (uint8_t *)material[i] };
         keys[i].signature = (ProtobufCBinaryData){ 64, (uint8_t *)material[i] };
     }

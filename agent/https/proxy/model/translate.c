@@ -222,9 +222,7 @@ bool proxy_translate_route(struct proxy_items *all, struct proxy_group *group,
                            const Swarm__V1__HttpsRoute *r)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf value = SW_BUF_INIT;
-    /* A leader of 1.9 sets both fields for a route with headers, which is to be served. */
-    const bool blocked = r->blocked && r->blocked_below_level == 0;
-    const bool usable = !blocked && options_are_valid(r);
+    const bool usable = !r->blocked && options_are_valid(r);
     const bool restricted =
         !usable || r->n_allow > 0 || r->auth_salt[0] != '\0' || r->n_request_headers > 0;
     char key[SW_ROUTE_NAME_MAX + 2];
@@ -262,7 +260,7 @@ bool proxy_translate_route(struct proxy_items *all, struct proxy_group *group,
     if (sw_buf_failed(&value))
         sw_out_of_memory();
     proxy_items_put(all, group, PROXY_ROUTE, key, sw_buf_str(&value));
-    return usable || blocked;
+    return usable || r->blocked;
 }
 
 /* ---- certificates ---------------------------------------------------------------------------- */

@@ -139,7 +139,7 @@ static void send_report(struct fixture *f, unsigned i, struct report w)
 #define REPORTS(f, i, ...) (send_report(f, i, (struct report){ __VA_ARGS__ }), settle(f))
 
 /* Return: "digest: peers". */
-static const char *ask(struct fixture *f, const char *name, bool takes_digest)
+static const char *ask(struct fixture *f, const char *name)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__LocateImageReply *reply = pb_new(&swarm__v1__locate_image_reply__descriptor);
@@ -147,7 +147,6 @@ static const char *ask(struct fixture *f, const char *name, bool takes_digest)
     struct sw_err err;
 
     req.reference = (char *)(uintptr_t)name;
-    req.takes_digest = takes_digest;
     if (holders_of(f->d, &req, 0, reply, &err) < 0)
         return "refused";
     (void)snprintf(f->answer, sizeof(f->answer), "%s:", reply->digest);
@@ -161,7 +160,7 @@ static const char *stored(struct fixture *f)
 {
     names_lead(f->d->names, false);
     names_lead(f->d->names, true);
-    return ask(f, WEB, true);
+    return ask(f, WEB);
 }
 
 static size_t rows(struct fixture *f)
@@ -175,14 +174,14 @@ static void name_resolves_before_it_is_written_and_is_written_once(void **state)
     uint64_t index;
 
     send_report(f, A, (struct report){ .digest = "v1", .at = 10 });
-    assert_string_equal(ask(f, WEB, true), "v1:");
+    assert_string_equal(ask(f, WEB), "v1:");
     REPORTS(f, A, .digest = "v1", .at = 11); /* its image has got another name too */
     assert_string_equal(stored(f), "v1:");
     index = f->m.index;
     REPORTS(f, A, .digest = "v1", .at = 12, .opening = true);
     assert_int_equal(f->m.index, index);
     assert_int_equal(rows(f), 1);
-    assert_string_equal(ask(f, "docker.io/library/WEB:1", true), ":");
+    assert_string_equal(ask(f, "docker.io/library/WEB:1"), ":");
 }
 
 static void names_from_workers_are_ignored(void **state)
@@ -191,7 +190,7 @@ static void names_from_workers_are_ignored(void **state)
 
     lists(f, WORKER, "v1 " WEB);
     REPORTS(f, WORKER, .digest = "v1", .at = 10, .exact = true);
-    assert_string_equal(ask(f, WEB, true), "refused");
+    assert_string_equal(ask(f, WEB), "refused");
     assert_int_equal(rows(f), 0);
 }
 
@@ -215,7 +214,7 @@ static void later_report_wins_despite_clock_skew(void **state)
     REPORTS(f, B, .digest = NULL, .opening = true);
     REPORTS(f, B, .digest = "v2", .at = 5);
     REPORTS(f, A, .digest = "v1", .at = 2000); /* the time is that of another name of the image */
-    assert_string_equal(ask(f, WEB, true), "v2:");
+    assert_string_equal(ask(f, WEB), "v2:");
     REPORTS(f, A, .digest = "v1", .at = 3, .exact = true);
     assert_string_equal(stored(f), "v1:");
 }
@@ -228,7 +227,7 @@ static void later_report_wins_before_either_is_written(void **state)
     REPORTS(f, B, .digest = NULL, .opening = true);
     send_report(f, B, (struct report){ .digest = "v1", .at = 10 });
     send_report(f, A, (struct report){ .digest = "v2", .at = 20 });
-    assert_string_equal(ask(f, WEB, true), "v2:");
+    assert_string_equal(ask(f, WEB), "v2:");
     settle(f);
     assert_string_equal(stored(f), "v2:");
 }
@@ -262,7 +261,7 @@ static void name_is_deleted_when_the_last_manager_removes_it(void **state)
     REPORTS(f, A, .digest = "v1", .at = 10);
     REPORTS(f, B, .digest = "v2", .at = 20);
     REPORTS(f, B, .digest = NULL);
-    assert_string_equal(ask(f, WEB, true), "v1: w");
+    assert_string_equal(ask(f, WEB), "v1: w");
     demote(f, A);
     REPORTS(f, A, .digest = NULL);
     assert_string_equal(stored(f), "v1: w");
@@ -309,7 +308,7 @@ static void full_table_evicts_unused_names(void **state)
     settle(f);
     REPORTS(f, B, .digest = "v1", .at = 10);
     assert_int_equal(rows(f), NAMES_MAX);
-    assert_string_equal(ask(f, WEB, true), "v1:");
+    assert_string_equal(ask(f, WEB), "v1:");
     demote(f, A);
     REPORTS(f, B, .digest = "v1", .at = 10);
     assert_int_equal(rows(f), 2);
