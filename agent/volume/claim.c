@@ -8,7 +8,7 @@
 int volume_claim_refuse_moved(const char *name, const char *hostname, struct sw_err *err)
 {
     return sw_err_set(err, SW_E_PRECONDITION,
-                      "volume %s" SW_TASK_VOLUME_MOVED
+                      "volume %s was moved to "
                       "%s, but the managers expect it here, as after a "
                       "restore: when the node with the data is up, run \"swarm volume use "
                       "NODE/%s\", or create the "
@@ -35,7 +35,7 @@ int volume_claim_check(const Swarm__V1__VolumeClaim *claim, const struct volume_
         return volume_claim_refuse_moved(claim->name, found->moved_to, err);
     if (claim->must_exist && !found->exists)
         return sw_err_set(err, SW_E_PRECONDITION,
-                          "volume %s" SW_TASK_VOLUME_MISSING ": restore its directory, or choose "
+                          "volume %s is missing on this node: restore its directory, or choose "
                           "another copy with \"swarm volume use NODE/%s\"",
                           claim->name, claim->name);
     if (is_other_copy(claim, found))

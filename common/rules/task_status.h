@@ -12,32 +12,13 @@
 #define SW_TASK_NOT_HEALTHY_YET                                                                    \
     "not healthy yet, but left running because it may be importing or recovering data"
 
-/* Parts of the errors that 1.9 searches for. They must not change while it can lead a mixed cluster. This release
- * decides by TaskStatus.reason. */
-#define SW_TASK_WAIT_SERVICE        "waiting for service "
-#define SW_TASK_WAIT_CREATION       "be created"
-#define SW_TASK_WAIT_ROLLBACK       "be updated after its rollback"
-#define SW_TASK_WAIT_DEPENDENCIES   "waiting for its dependencies"
+/* Parts of errors that several modules write. Programs decide by TaskStatus.reason, never by these. */
 #define SW_TASK_WAIT_STOPPING       " is still stopping"
-#define SW_TASK_WAIT_RESTORE        "the swarm has just been restored"
-#define SW_TASK_WAIT_EXCLUSIVE      "exclusive: waiting for "
 #define SW_TASK_WAIT_MOVE           "moving volume "
-#define SW_TASK_WAIT_HOLD           "held until "
 #define SW_TASK_WAIT_REPLICA        "waiting for replicated volume "
 #define SW_TASK_REPLICA_PLANNED     "it is being "
 #define SW_TASK_REPLICA_CREATING    SW_TASK_REPLICA_PLANNED "created"
 #define SW_TASK_REPLICA_UNSUPPORTED "no node can hold a copy: "
-
-/* Likewise for a task that was rejected because its node lacks a volume. They follow the volume's name. */
-#define SW_TASK_VOLUME_MISSING " is missing on this node"
-#define SW_TASK_VOLUME_MOVED   " was moved to "
-
-/* Likewise in UpdateStatus. */
-#define SW_UPDATE_STOP_FIRST                                                                       \
-    "; stop-first, since the old and the new task do not fit side by side (host-mode port or "     \
-    "resources)"
-#define SW_UPDATE_DEPENDENCY   "a dependency: "
-#define SW_UPDATE_DEPLOY_FIRST "was rolled back and must be deployed first"
 
 /* TaskStatus.reason. The numbers are stored, so they never change. */
 enum sw_task_reason {

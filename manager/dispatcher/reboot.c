@@ -42,7 +42,7 @@ static void mark_task(struct session *s, const struct view_task *vt, struct txn 
     if (set_status)
         t->status->restarting = t->status->stopping = true;
     if (set_wait)
-        pb_set_string(&t->restart_wait, SW_TASK_WAIT_DEPENDENCIES);
+        pb_set_string(&t->restart_wait, "waiting for its dependencies");
     txn_mark(x);
     write_limit_charge(&s->reboots, protobuf_c_message_get_packed_size(&t->base));
 }

@@ -186,12 +186,6 @@ static void stamp(Swarm__V1__TaskStatus *s, const Swarm__V1__TaskStatus *known)
         s->running_ns = s->applied_ns;
 }
 
-/* A node of 1.9 sends no code. Nor does an upgraded node, in a status that it has stored before. */
-static uint32_t reason_of(const Swarm__V1__TaskStatus *s)
-{
-    return s->reason != SW_REASON_NONE ? s->reason : status_reason_of_old_report(s);
-}
-
 /* A node whose records are lost no longer knows them. */
 static void keep_image_volumes(Swarm__V1__TaskStatus *s, const Swarm__V1__TaskStatus *known)
 {
@@ -222,7 +216,7 @@ static bool is_old(const Swarm__V1__TaskStatus *known, const Swarm__V1__TaskStat
     if (b->state != known->state)
         return b->state < known->state;
     /* An ended task is not written again for its code, because that would change the time of its end. */
-    if (b->state <= SWARM__V1__TASK_STATE__TASK_RUNNING && reason_of(b) != known->reason)
+    if (b->state <= SWARM__V1__TASK_STATE__TASK_RUNNING && b->reason != known->reason)
         return false;
     return strcmp(b->message, known->message) == 0 && strcmp(b->err, known->err) == 0 &&
            strcmp(b->container_id, known->container_id) == 0 && b->pid == known->pid &&
@@ -483,7 +477,6 @@ void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__Ta
         return; /* like most of those that a node repeats at the start of a session */
     by = reporter_get(q, node);
     copy = pb_clone(r->status);
-    copy->reason = reason_of(copy);
     refusal = cut_to_size(copy, t);
     if (refusal != NULL && !by->warned)
         log_warn("task status refused task=%s: %s", t->o->id, refusal);

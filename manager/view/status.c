@@ -2,7 +2,6 @@
 #include "manager/view/status.h"
 
 #include <errno.h>
-#include <fnmatch.h>
 #include <string.h>
 
 #include "common/base/macro.h"
@@ -26,51 +25,7 @@ void status_write(Swarm__V1__Task *t, Swarm__V1__TaskState state, int64_t now_ns
 
 enum sw_task_reason status_reason(const Swarm__V1__Task *t)
 {
-    /* A leader of 1.9 keeps the code when it clears the error. */
-    return t->status != NULL && t->status->err[0] != '\0' ? (enum sw_task_reason)t->status->reason
-                                                          : SW_REASON_NONE;
-}
-
-enum sw_task_reason status_reason_of_old_text(const char *err)
-{
-    static const struct {
-        const char *pattern;
-        enum sw_task_reason reason;
-    } texts[] = {
-        { SW_TASK_WAIT_SERVICE "* to " SW_TASK_WAIT_CREATION, SW_REASON_DEPENDENCY_MISSING },
-        { SW_TASK_WAIT_SERVICE "* to " SW_TASK_WAIT_ROLLBACK, SW_REASON_DEPENDENCY_ROLLED_BACK },
-        { SW_TASK_WAIT_SERVICE "* to *", SW_REASON_DEPENDENCY },
-        { SW_TASK_WAIT_DEPENDENCIES, SW_REASON_DEPENDENCY },
-        { "waiting for volume *" SW_TASK_WAIT_STOPPING, SW_REASON_WRITER_STOPPING },
-        { "waiting for *" SW_TASK_WAIT_STOPPING, SW_REASON_RESOURCE_IN_USE },
-        { SW_TASK_WAIT_EXCLUSIVE "*", SW_REASON_LEASE },
-        { SW_TASK_NOT_HEALTHY_YET, SW_REASON_NOT_HEALTHY_YET },
-        { SW_TASK_UNHEALTHY, SW_REASON_UNHEALTHY },
-    };
-
-    for (size_t i = 0; err[0] != '\0' && i < SW_ARRAY_LEN(texts); i++) {
-        if (fnmatch(texts[i].pattern, err, 0) == 0)
-            return texts[i].reason;
-    }
-    return SW_REASON_NONE;
-}
-
-enum sw_task_reason status_reason_of_old_report(const Swarm__V1__TaskStatus *s)
-{
-    static const char *const not_runnable[] = {
-        "exec: \"",      "exec /",           "unable to find user", "unable to find group",
-        "No such image", "manifest unknown", "pull access denied",  "invalid reference format",
-    };
-
-    if (s->state != SWARM__V1__TASK_STATE__TASK_REJECTED &&
-        (s->state != SWARM__V1__TASK_STATE__TASK_FAILED ||
-         fnmatch("starting*", s->message, 0) != 0))
-        return status_reason_of_old_text(s->err);
-    for (size_t i = 0; i < SW_ARRAY_LEN(not_runnable); i++) {
-        if (strstr(s->err, not_runnable[i]) != NULL)
-            return SW_REASON_NOT_RUNNABLE;
-    }
-    return SW_REASON_START_FAILED;
+    return t->status != NULL ? (enum sw_task_reason)t->status->reason : SW_REASON_NONE;
 }
 
 Swarm__V1__TaskState status_state(const Swarm__V1__Task *t)

@@ -18,11 +18,6 @@ void status_write(Swarm__V1__Task *t, Swarm__V1__TaskState state, int64_t now_ns
 
 /** status_reason() - the code of the task's error; SW_REASON_NONE if it has no error. */
 enum sw_task_reason status_reason(const Swarm__V1__Task *t);
-/** status_reason_of_old_text() - the code that belongs to the error @err of an assigned task. Only for statuses that
- * 1.9 has written, where they enter this release: in the dispatcher and in manager/migrate. */
-enum sw_task_reason status_reason_of_old_text(const char *err);
-/** status_reason_of_old_report() - likewise for a whole status, which also tells of a failed start. */
-enum sw_task_reason status_reason_of_old_report(const Swarm__V1__TaskStatus *s);
 
 /** status_state() - NEW when the task has no status yet. */
 Swarm__V1__TaskState status_state(const Swarm__V1__Task *t);

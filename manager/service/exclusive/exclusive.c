@@ -193,9 +193,9 @@ static char *describe_occupant(const struct exclusive *e, const struct occupant 
                            "waiting until that node returns or is removed",
                            t->o->id, node);
     if (!o->has_lease || (!view_task_is_away(t) && !status_ended(t->t)))
-        return sw_asprintf(SW_TASK_WAIT_EXCLUSIVE "task %.12s on %.64s to stop", t->o->id, node);
+        return sw_asprintf("exclusive: waiting for task %.12s on %.64s to stop", t->o->id, node);
     sw_duration_format(t->t->lease->duration_ns, duration);
-    return sw_asprintf(SW_TASK_WAIT_EXCLUSIVE "the lease (%s) of task %.12s on %.64s to expire",
+    return sw_asprintf("exclusive: waiting for the lease (%s) of task %.12s on %.64s to expire",
                        duration, t->o->id, node);
 }
 
@@ -208,12 +208,12 @@ static char *reason_to_wait(const struct exclusive *e, const struct view_task *t
     if (other != NULL)
         return describe_occupant(e, other);
     if (own != NULL && own->node_moved)
-        return sw_strdup(SW_TASK_WAIT_EXCLUSIVE
-                         "the lease of the node's previous address to expire");
+        return sw_strdup(
+            "exclusive: waiting for the lease of the node's previous address to expire");
     if (may_lack_leases(e) &&
         now_ns < e->elected_ns + with_margin(exclusive_lease_ns(view_task_spec(t, NULL))))
-        return sw_strdup(SW_TASK_WAIT_EXCLUSIVE
-                         "leases from before the restore of the cluster to expire");
+        return sw_strdup(
+            "exclusive: waiting for leases from before the restore of the cluster to expire");
     return NULL;
 }
 

@@ -432,15 +432,15 @@ static const char *awaited_event(const struct dependency *d)
                                           [SW_CONDITION_COMPLETED] = "complete" };
 
     if (d->state.service == 0)
-        return SW_TASK_WAIT_CREATION;
+        return "be created";
     if (d->state.rolled_back)
-        return SW_TASK_WAIT_ROLLBACK;
+        return "be updated after its rollback";
     return d->state.met ? "be updated" : events[d->on.condition];
 }
 
 static void format_reason(const struct dependency *d, char out[REASON_MAX])
 {
-    (void)snprintf(out, REASON_MAX, SW_TASK_WAIT_SERVICE "%s to %s", d->on.service,
+    (void)snprintf(out, REASON_MAX, "waiting for service %s to %s", d->on.service,
                    awaited_event(d));
 }
 
@@ -666,7 +666,8 @@ enum dependency_outcome dependency_outcome(struct orch_step *x, struct svc *s,
         if (!d->state.failed || find_task(x, s, has_started, true) != 0)
             continue;
         (void)snprintf(failure, FAILURE_MAX, "service %s %s", d->on.service,
-                       d->state.rolled_back ? SW_UPDATE_DEPLOY_FIRST : "has failed to complete");
+                       d->state.rolled_back ? "was rolled back and must be deployed first"
+                                            : "has failed to complete");
         return d->state.rolled_back ? DEPENDENCY_ROLLED_BACK : DEPENDENCY_FAILED;
     }
     return outcome;

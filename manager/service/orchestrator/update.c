@@ -45,6 +45,10 @@
 #include "manager/view/update/attempt.h"
 #include "proto/pb.h"
 
+#define STOP_FIRST_TEXT                                                                            \
+    "; stop-first, since the old and the new task do not fit side by side (host-mode port or "     \
+    "resources)"
+
 typedef Swarm__V1__UpdateStatus__State update_state; /* a generated name, shortened */
 
 #define STATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
@@ -331,7 +335,7 @@ static void report_in_place(struct orch_step *x, struct svc *s)
 
     if (!s->in_place || (u->reason & SW_UPDATE_IN_PLACE) != 0)
         return;
-    (void)snprintf(message, sizeof(message), "%s" SW_UPDATE_STOP_FIRST, u->message);
+    (void)snprintf(message, sizeof(message), "%s" STOP_FIRST_TEXT, u->message);
     edit = step_edit_service(x, s);
     pb_set_string(&edit->update_status->message, message);
     edit->update_status->reason |= SW_UPDATE_IN_PLACE;
@@ -481,7 +485,7 @@ static bool fail_with_dependency(struct orch_step *x, struct svc *s)
     outcome = dependency_outcome(x, s, failure);
     if (outcome < DEPENDENCY_FAILED)
         return false;
-    (void)snprintf(cause, sizeof(cause), SW_UPDATE_DEPENDENCY "%s", failure);
+    (void)snprintf(cause, sizeof(cause), "a dependency: %s", failure);
     fail(x, s, cause, failure,
          SW_UPDATE_BY_DEPENDENCY |
              (outcome == DEPENDENCY_ROLLED_BACK ? SW_UPDATE_DEPENDENCY_ROLLED_BACK : 0));
@@ -658,7 +662,7 @@ static void finish(struct orch_step *x, struct svc *s)
         return;
     }
     (void)snprintf(message, sizeof(message), "%s completed%s", rolling ? "rollback" : "update",
-                   s->in_place ? SW_UPDATE_STOP_FIRST : "");
+                   s->in_place ? STOP_FIRST_TEXT : "");
     edit = set_status(x, s, rolling ? STATE(ROLLBACK_COMPLETED) : STATE(COMPLETED), message);
     if (s->in_place)
         edit->update_status->reason |= SW_UPDATE_IN_PLACE;

@@ -130,7 +130,7 @@ static bool bypasses_egress_link(const Swarm__V1__Task *t)
 
 static bool held_until_release(enum hold what, struct sw_buf *why)
 {
-    sw_buf_printf(why, SW_TASK_WAIT_HOLD "\"swarm snapshot release %s\"", holds_name(what));
+    sw_buf_printf(why, "held until \"swarm snapshot release %s\"", holds_name(what));
     return true;
 }
 
@@ -141,7 +141,7 @@ bool restore_hold_applies(const struct view *v, const struct view_task *t, struc
     if (h == NULL || t->service == NULL)
         return false;
     if (holds_is_held(v, HOLD_TASKS)) {
-        sw_buf_puts(why, SW_TASK_WAIT_HOLD "\"swarm snapshot restore\" has finished");
+        sw_buf_puts(why, "held until \"swarm snapshot restore\" has finished");
         return true;
     }
     for (size_t i = 0; i < h->n_missing; i++) {

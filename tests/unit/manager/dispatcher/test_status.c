@@ -174,51 +174,6 @@ static void what_a_node_said_since_is_newer_than_what_was_refused(void **state)
     assert_int_equal(fate.proposed, 2);
 }
 
-static void error_of_a_node_of_1_9_gets_its_code(void **state)
-{
-    static const struct {
-        const char *err;
-        enum sw_task_reason reason;
-    } cases[] = {
-        { "waiting for service db to become healthy", SW_REASON_DEPENDENCY },
-        { "waiting for its dependencies", SW_REASON_DEPENDENCY },
-        { "waiting for volume data: task db.1.x is still stopping", SW_REASON_WRITER_STOPPING },
-        { "waiting for gpu a: task db.1.x is still stopping", SW_REASON_RESOURCE_IN_USE },
-        { "exclusive: waiting for task x on n0 to stop", SW_REASON_LEASE },
-        { "not healthy yet, but left running because it may be importing or recovering data",
-          SW_REASON_NOT_HEALTHY_YET },
-        { "task: unhealthy container", SW_REASON_UNHEALTHY },
-        { "task: non-zero exit (1)", SW_REASON_NONE },
-    };
-
-    (void)state;
-    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++)
-        assert_int_equal(status_reason_of_old_text(cases[i].err), cases[i].reason);
-}
-
-static uint32_t code_of(Swarm__V1__TaskState state, const char *message, const char *err)
-{
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__TaskStatus *s = pb_new(&swarm__v1__task_status__descriptor);
-
-    s->state = state;
-    pb_set_string(&s->message, message);
-    pb_set_string(&s->err, err);
-    return status_reason_of_old_report(s);
-}
-
-static void failed_start_on_a_node_of_1_9_gets_its_code(void **state)
-{
-    (void)state;
-    assert_int_equal(code_of(TASK_STATE(REJECTED), "preparing", "no space left on device"),
-                     SW_REASON_START_FAILED);
-    assert_int_equal(code_of(TASK_STATE(REJECTED), "preparing", "No such image: a"),
-                     SW_REASON_NOT_RUNNABLE);
-    assert_int_equal(code_of(TASK_STATE(FAILED), "starting; warning: a ulimit", "mount failed"),
-                     SW_REASON_START_FAILED);
-    assert_int_equal(code_of(TASK_STATE(FAILED), "started", "task: non-zero exit (1)"),
-                     SW_REASON_NONE);
-}
-
 static void repeated_status_is_written_only_if_the_stored_one_lacks_its_code(void **state)
 {
     struct fixture *f = *state;
@@ -236,7 +191,7 @@ static void repeated_status_is_written_only_if_the_stored_one_lacks_its_code(voi
         Swarm__V1__TaskStatusReport r = SWARM__V1__TASK_STATUS_REPORT__INIT;
         Swarm__V1__TaskStatus s = *model_task(&f->m, f->task[i])->status;
 
-        s.reason = SW_REASON_NONE;
+        s.reason = SW_REASON_NOT_HEALTHY_YET;
         r.task = f->task[i];
         r.status = &s;
         status_queue_add(f->q, f->node, &r);
@@ -301,8 +256,6 @@ int main(void)
         T(statuses_of_one_burst_are_one_transaction),
         T(a_task_deleted_meanwhile_does_not_lose_the_others_statuses),
         T(what_a_node_said_since_is_newer_than_what_was_refused),
-        T(error_of_a_node_of_1_9_gets_its_code),
-        T(failed_start_on_a_node_of_1_9_gets_its_code),
         T(repeated_status_is_written_only_if_the_stored_one_lacks_its_code),
         T(image_volumes_are_stored_for_a_running_task_and_kept),
         T(paths_that_a_task_cannot_have_are_dropped_but_its_end_is_stored),

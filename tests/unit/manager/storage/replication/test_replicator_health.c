@@ -534,6 +534,7 @@ static void crashes_and_errors_of_the_specification_move_nothing(void **state)
         world_run(&w, 10);
     }
     w.nodes[0].start_error = "exec: \"postgre\": executable file not found in $PATH";
+    w.nodes[0].blames_the_image = true;
     crash();
     world_run(&w, 120);
     assert_int_equal(record("data")->config->epoch, epoch);

@@ -370,7 +370,8 @@ static Swarm__V1__TaskState next_state(struct world *w, int n, const struct view
     return TASK_STATE(RUNNING);
 }
 
-static void reject(struct world *w, const struct view_task *t, const char *error)
+static void reject(struct world *w, const struct view_task *t, const char *error,
+                   enum sw_task_reason reason)
 {
     struct txn *x = model_begin(&w->m);
     Swarm__V1__TaskStatus *s = txn_edit_task(x, t)->status;
@@ -378,7 +379,7 @@ static void reject(struct world *w, const struct view_task *t, const char *error
     s->state = TASK_STATE(REJECTED);
     s->applied_ns = s->timestamp_ns = (uint64_t)w->m.now_ns;
     pb_set_string(&s->err, error);
-    s->reason = status_reason_of_old_report(s); /* as the dispatcher does */
+    s->reason = reason;
     model_commit(&w->m, x);
 }
 
@@ -394,7 +395,8 @@ static void run_tasks(struct world *w, int n)
             continue;
         if (w->nodes[n].start_error != NULL && t->t->desired == TASK_STATE(RUNNING) &&
             status_state(t->t) < TASK_STATE(RUNNING))
-            reject(w, t, w->nodes[n].start_error);
+            reject(w, t, w->nodes[n].start_error,
+                   w->nodes[n].blames_the_image ? SW_REASON_NOT_RUNNABLE : SW_REASON_START_FAILED);
         else
             model_report(&w->m, t->o->key, next_state(w, n, t, in_use));
     }

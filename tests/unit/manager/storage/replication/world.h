@@ -33,6 +33,7 @@ struct world_node {
     const char *unsupported;
     const char *copy_error;  /* copying the files of a conversion fails with it; or NULL */
     const char *start_error; /* it rejects each task with it; or NULL */
+    bool blames_the_image;   /* the code of that error is SW_REASON_NOT_RUNNABLE */
     bool fs_error;           /* until it unmounts a volume */
     enum replica_step stuck; /* a step that never ends there; REPLICA_WAIT: none */
     uint64_t free_bytes;
