@@ -185,7 +185,6 @@ static void update(struct http_request *req, void *arg)
     sw_wipe(u.data.data, u.data.len);
 }
 
-/* The response has another member than that for the content, because earlier versions ignore the query. */
 static void compare_digest(struct http_request *req, const struct view_object *o)
 {
     const ProtobufCBinaryData *data = revision_fields(o->kind, o->msg).data;

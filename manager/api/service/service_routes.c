@@ -306,8 +306,8 @@ static int check_release(const struct api *a, struct http_request *req,
 }
 
 /* api_enter() for a request with a specification. A follower checks before it forwards, because a
- * leader of the previous release would accept the request and apply other defaults, such as all
- * addresses for the port of a database. Just after its start, its view lacks the nodes. */
+ * leader of the previous release would accept the request and apply other defaults. Just after
+ * its start, its view lacks the nodes. */
 static bool enter_with_spec(struct api *a, struct http_request *req,
                             struct control_service_update *u)
 {
@@ -472,16 +472,7 @@ static void preview(struct http_request *req, void *arg)
         a, (struct data_change){ .next = spec,
                                  .dropped = http_query(req, "dropped"),
                                  .prunes = http_query_bool(req, "prune", false) });
-    api_put_flag(answer, "Project",
-                 http_query_bool(req, "project", false)); /* the client of 1.9 asks */
     http_reply_json(req, 200, answer);
-}
-
-/* 1.9 documents this route. A removal now keeps all data, so there is nothing to warn of. */
-static void preview_removal(struct http_request *req, void *arg)
-{
-    if (api_enter(arg, req) && api_find(arg, req, VIEW_SERVICE) != NULL)
-        http_reply_json(req, 200, json_pack("{s:[]}", "Warnings"));
 }
 
 static void remove_service(struct http_request *req, void *arg)
@@ -545,7 +536,6 @@ const struct http_route api_service_routes[] = {
     { "GET", "/services/{id}", inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/{id}/update", update, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/services/{id}", remove_service, HTTP_BODY_WHOLE, 0 },
-    { "GET", "/services/{id}/preview-removal", preview_removal, HTTP_BODY_WHOLE, 0 },
     { "GET", "/services/{id}/why", why, HTTP_BODY_WHOLE, 0 },
     { "GET", "/services/{id}/verdict", api_on_verdict, HTTP_BODY_WHOLE, 0 },
     { "GET", "/services/{id}/logs", service_logs, HTTP_BODY_WHOLE, 0 },

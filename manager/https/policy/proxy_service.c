@@ -16,7 +16,7 @@
 
 #define BACKENDS_MIN 256
 #define STOP_GRACE_S 30
-/* A leader of 1.9 replaces the tasks of a proxy without this variable. Nothing else reads it. */
+/* Nothing reads this variable. Stored proxies have it, and its removal would replace their tasks. */
 #define ENV_FORMAT "PROXY_FORMAT=2"
 #define ADD_A_PROXY                                                                                \
     "Let a worker run it with \"swarm node update --label-add " SW_LABEL_HTTPS "=true NODE\"."

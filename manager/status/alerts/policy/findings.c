@@ -190,7 +190,8 @@ static int64_t hold_until(const void *arg, const Swarm__V1__AlertProblem *p)
     const struct view_service *s = view_service(f->view, p->key);
     const struct view_object *o = view_object(f->view, p->key);
 
-    if (o == NULL || strcmp(p->kind, "volume-anonymous") == 0) /* only 1.9 has that problem */
+    /* That kind no longer exists, but an alert that 1.9 has stored must still be resolved. */
+    if (o == NULL || strcmp(p->kind, "volume-anonymous") == 0)
         return 0;
     if (sw_problem_kind_by_code(p->kind) == NULL || is_pending(f, p))
         return ALERT_NEVER;
