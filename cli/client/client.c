@@ -109,10 +109,15 @@ bool client_has_answered(const struct client *c)
     return c->server_version[0] != '\0';
 }
 
-bool client_may_be_old_swarmd(const struct client *c)
+bool client_may_be_dockerd(const struct client *c)
 {
     return !client_has_answered(c) ||
            (c->release == NULL && c->server != NULL && text_prefix(c->server, "Docker/"));
+}
+
+bool client_daemon_is_older(const struct client *c)
+{
+    return c->release != nullptr && sw_uint_or(c->release, SW_RELEASE) < SW_RELEASE;
 }
 
 void client_allow_any_release(struct client *c)

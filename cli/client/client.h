@@ -54,9 +54,10 @@ const char *client_api_version(const struct client *c);
 bool client_is_remote(const struct client *c);
 /** client_has_answered() - whether a daemon has answered any request of @c. */
 bool client_has_answered(const struct client *c);
-/** client_may_be_old_swarmd() - false if the last answer shows that the daemon is no swarmd before 2.0. Its
- * headers may be the same as dockerd's. */
-bool client_may_be_old_swarmd(const struct client *c);
+/** client_may_be_dockerd() - false if the last answer shows that the daemon is not dockerd. */
+bool client_may_be_dockerd(const struct client *c);
+/** client_daemon_is_older() - true if the last answer shows a swarmd of an earlier release than this client's. */
+bool client_daemon_is_older(const struct client *c);
 /** client_allow_any_release() - do not refuse a swarmd that is more than one release away. Without this,
  * only /version and /info are requested from it, and all else fails with SW_E_PRECONDITION. */
 void client_allow_any_release(struct client *c);

@@ -96,7 +96,7 @@ static int await_line(void *arg, unsigned ms, struct sw_err *err)
     if (w->o->sleep == NULL && w->stream == NULL)
         (void)usleep(ms * 1000);
     if (w->stream == NULL && !w->is_refused && json_array_size(w->paths) > 0 &&
-        !client_may_be_old_swarmd(w->o->client))
+        !client_may_be_dockerd(w->o->client))
         open_stream(w);
     w->has_line = false;
     while (w->stream != NULL && is_live(w)) {

@@ -252,7 +252,7 @@ static bool check_version(struct http_request *req, const char *text)
 static bool check_release(struct http_request *req)
 {
     const char *text = http_header(req, SW_RELEASE_HEADER);
-    /* The client of release 15 sends no number. */
+    /* A client before 2.0 sends no number, and has at most 15. */
     const uint64_t release = text != NULL ? sw_uint_or(text, 0) : 15;
     struct sw_err err;
 

@@ -189,7 +189,7 @@ int service_check_deploy(struct cli *cli, const json_t *info, struct sw_err *err
 
     if (info == NULL) {
         if (cli_client(cli, &c, err) < 0 || client_negotiate(c, err) < 0 ||
-            (client_may_be_old_swarmd(c) && get_if_allowed(cli, "/info", &asked, err) < 0))
+            (client_daemon_is_older(c) && get_if_allowed(cli, "/info", &asked, err) < 0))
             return err->code;
         info = asked;
     }
