@@ -47,7 +47,7 @@ struct mux {
     size_t n_streams;
     uint32_t last_id;
     size_t deferred;               /* @output is not written until it has more bytes than this */
-    bool has_heartbeats;           /* the server has sent the first one */
+    bool has_heartbeats;           /* in the client: it has received the first one */
     int64_t written_ns, polled_ns; /* monotonic */
     int64_t silence_ns;
 };
@@ -109,7 +109,7 @@ static void send_header(struct mux *m, uint32_t id, enum frame_type type, size_t
     append_header(&m->output, id, type, len);
 }
 
-/* No stream has the ID 0, so a client of 1.9 ignores this frame. */
+/* No stream has the ID 0. */
 static void send_heartbeat(struct mux *m)
 {
     send_header(m, 0, FRAME_WINDOW, 0);
@@ -242,12 +242,6 @@ static void accept_stream(struct mux *m, uint32_t id)
 {
     int fd = m->on_connect(m->arg);
 
-    /* Not earlier, because a client of 1.9 requires that nothing follows MUX_RESPONSE. */
-    if (!m->has_heartbeats) {
-        m->has_heartbeats = true;
-        send_heartbeat(m);
-        m->deferred += HEADER_BYTES;
-    }
     if (fd >= 0)
         add_stream(m, id, fd);
     else
@@ -340,8 +334,7 @@ static void advance_time(struct mux *m)
     /* The time for which this process was stopped says nothing about the peer. */
     m->silence_ns += SW_MIN(now_ns - m->polled_ns, HEARTBEAT_NS);
     m->polled_ns = now_ns;
-    if (m->on_connect != NULL && m->has_heartbeats && !has_output(m) &&
-        now_ns - m->written_ns >= HEARTBEAT_NS)
+    if (m->on_connect != NULL && !has_output(m) && now_ns - m->written_ns >= HEARTBEAT_NS)
         send_heartbeat(m);
 }
 
@@ -393,6 +386,7 @@ void mux_respond(struct mux *m, const char *text)
 {
     append(&m->output, text, strlen(text));
     append(&m->output, MUX_RESPONSE, strlen(MUX_RESPONSE));
+    send_heartbeat(m);
     if (poll(&(struct pollfd){ .fd = m->in, .events = POLLIN }, 1, 0) > 0)
         m->deferred = m->output.len; /* the client has not waited for it */
 }

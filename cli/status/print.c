@@ -241,7 +241,7 @@ static void describe_service(const struct page *p, const json_t *s, struct sw_bu
     sw_buf_puts(name, js_str(s, "Name"));
     sw_buf_printf(state, "%lld/%lld running", (long long)js_int(s, "RunningTasks"),
                   (long long)js_int(s, "DesiredTasks"));
-    if (js_get(s, "Health") != NULL && !js_is(s, "Health", "updating"))
+    if (!js_is(s, "Health", "updating"))
         sw_buf_printf(state, ", %s", js_str(s, "Health"));
     for (size_t i = 0; i < SW_ARRAY_LEN(updates); i++) {
         if (js_is(s, "UpdateState", updates[i][0]))
@@ -250,10 +250,10 @@ static void describe_service(const struct page *p, const json_t *s, struct sw_bu
     }
 }
 
-/* The worst come first. A leader of the previous release reports no health. */
+/* The worst come first. */
 static const char *const healths[][2] = {
     { "failing", "failing" },   { "degraded", "degraded" }, { "unknown", "in an unknown state" },
-    { "starting", "starting" }, { "updating", "updating" }, { "", "not as specified" },
+    { "starting", "starting" }, { "updating", "updating" },
 };
 
 /* Appends the services that are not as specified and have @health to @out. Return: their number. */

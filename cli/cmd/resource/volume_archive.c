@@ -215,7 +215,7 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
         return volume_use_imported(cli, args, found, err);
     if (js_bool(found, "Use") && volume_use_imported(cli, args, found, err) < 0)
         return err->code;
-    if (js_get(found, "Use") != NULL)
+    if (found != NULL)
         volume_await_import(cli, found);
     printf("%s\n", args->pos.v[0]);
     return 0;

@@ -209,11 +209,8 @@ int volume_import_locate(struct cli *cli, const char *ref, const struct args *ar
     return cli_get(cli, sw_buf_str(&url), out, err);
 }
 
-/* A manager of 1.9 sends neither "Use" nor "ImportedAt". */
 static bool is_imported(const json_t *found, const json_t *before)
 {
-    if (js_get(found, "Use") == NULL)
-        return js_bool(found, "Reported");
     return *js_str(found, "ImportedAt") != '\0' &&
            !js_is(found, "ImportedAt", js_str(before, "ImportedAt"));
 }

@@ -185,16 +185,14 @@ static int compare_part(struct deploy *d, const json_t *version, const struct sw
 {
     SW_CLEANUP(comparison_fini) struct comparison c = comparison_of(d, version, stored, index);
     json_auto_t *answer = NULL;
-    json_auto_t *spec = NULL;
+    const int r = client_call(d->client, "POST", c.url, c.body, &answer, err);
 
-    if (client_call(d->client, "POST", c.url, c.body, &answer, err) == SW_E_UNAVAILABLE)
-        return err->code;
-    if (json_is_boolean(js_get(answer, "Same"))) {
-        *out = js_bool(answer, "Same") ? STACK_CONTENT_SAME : STACK_CONTENT_CHANGED;
-        return 0;
-    }
-    spec = part_spec(version, stored, index); /* an older manager needs the content */
-    return stack_compare_content(d, "secrets", spec, out, err);
+    if (r < 0 && r != SW_E_NOT_FOUND) /* the part may just have been removed */
+        return r;
+    *out = r < 0                     ? STACK_CONTENT_UNKNOWN
+           : js_bool(answer, "Same") ? STACK_CONTENT_SAME
+                                     : STACK_CONTENT_CHANGED;
+    return 0;
 }
 
 int parts_find(struct deploy *d, const json_t *versions, const json_t *labels,

@@ -145,7 +145,7 @@ static int serve_mux(struct client *c, struct sw_err *err)
     SW_CLEANUP(sw_buf_fini) struct sw_buf account = SW_BUF_INIT;
     int r = 0;
 
-    /* It is no header, because a client of 1.9 compares the response and skips what precedes it. */
+    /* It precedes the response, which clients compare as a whole. */
     ssh_persist_print_account(&account);
     mux_respond(m, sw_buf_str(&account));
     while (r == 0)

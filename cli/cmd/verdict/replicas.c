@@ -32,10 +32,8 @@ enum finding_state replicas_accept(struct replicas *r, const json_t *verdict, in
             ready || lacks_data ? NULL : json_incref(task != NULL ? task : js_get(verdict, "Task"));
     }
     r->version = js_int(verdict, "Version.Index");
-    r->uptime_ns = js_get(verdict, "Uptime") != NULL ? js_int(verdict, "Uptime") : INT64_MAX;
     r->is_waiting = js_bool(verdict, "Waiting");
     r->settle_ns = js_int(verdict, "SettleTime");
-    r->route_settle_ns = js_int(verdict, "RouteSettleTime");
     if (finding_lasts(&r->failed_ns, failed, now_ns, may_end || is_blocked ? r->settle_ns : 0))
         return finding_set(out, FINDING_FAILED, "%s", js_str(verdict, "Reason"));
     return finding_set(out, ready ? FINDING_READY : FINDING_PENDING, "%s",
@@ -282,15 +280,13 @@ enum finding_state replicas_judge(struct replicas *r, const struct replicas_inpu
                                        js_str(node_of(in, task), "Description.Hostname"),
                                        js_str(node_of(in, task), "Status.State") };
     sw_verdict_describe(&v, task != NULL ? &cause : NULL, &reason);
-    verdict = json_pack("{s:s,s:s,s:s,s:I,s:O*,s:O*}", "State",
+    verdict = json_pack("{s:s,s:s,s:s,s:O*,s:O*}", "State",
                         v.state > SW_VERDICT_PENDING ? "failed" : sw_verdict_name(v.state), "Cause",
-                        sw_verdict_name(v.state), "Reason", sw_buf_str(&reason), "Uptime",
-                        (json_int_t)v.uptime_ns, "Task", task, "FailedTask",
-                        json_array_get(tasks, v.failed - 1));
+                        sw_verdict_name(v.state), "Reason", sw_buf_str(&reason), "Task", task,
+                        "FailedTask", json_array_get(tasks, v.failed - 1));
     js_set_str(verdict, "ServiceID", js_str(in->service, "ID"));
     js_set_bool(verdict, "Waiting", v.waiting != 0);
     js_set_int(verdict, "SettleTime", SW_SETTLE_NS);
-    js_set_int(verdict, "RouteSettleTime", SW_ROUTE_SETTLE_NS);
     return replicas_accept(r, verdict, in->now_ns, out);
 }
 

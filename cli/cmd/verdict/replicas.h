@@ -14,9 +14,8 @@
 struct replicas { /* initialize with zeros, and release with replicas_fini() */
     /* A task that explains why the service is not ready, or NULL; owned. */
     json_t *suspect;
-    int64_t uptime_ns;                  /* of the youngest running task */
-    bool is_waiting;                    /* a task should run, and does not yet */
-    int64_t settle_ns, route_settle_ns; /* how long the leader wants a result to be seen */
+    bool is_waiting;   /* a task should run, and does not yet */
+    int64_t settle_ns; /* how long the leader wants a result to be seen */
     /* private */
     json_t *tasks;    /* task ID -> what the last call knew of it */
     json_t *failures; /* replica -> the number of its failures since the first call */

@@ -3,15 +3,16 @@
 
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "cli/client/poll.h"
 #include "cli/cmd/stack/stack_watch.h"
 #include "cli/cmd/verdict/change.h"
 #include "cli/cmd/verdict/replicas.h"
 #include "cli/cmd/verdict/requests.h"
-#include "cli/cmd/verdict/routes.h"
 #include "cli/cmd/verdict/task_report.h"
 #include "cli/render/escape.h"
 #include "common/base/macro.h"
+#include "common/rules/route.h"
 #include "common/rules/service/wait.h"
 
 #define DEFAULT_TIMEOUT_NS (600 * SW_NS_PER_S)
@@ -23,13 +24,11 @@
 
 struct awaited {
     char *id, *name;
-    bool until_complete, only_others_changed;
+    bool until_complete;
     struct change change;
     json_t *last_change; /* the end of the history; NULL if the leader has none */
     int64_t index;       /* the version of the service for which that was read */
-    int64_t began_ns;    /* monotonic */
     struct replicas replicas;
-    int64_t route_refused_ns;
     struct finding finding;
     struct verdict_line line;
 };
@@ -139,37 +138,17 @@ static int examine_tasks(struct cli *cli, struct awaited *a, const json_t *servi
     return verdict_get_replicas(cli, &a->replicas, in, nodes, out, err);
 }
 
-/* The tasks are ready, as a->finding says. */
-static int examine_routes(struct cli *cli, struct awaited *a, const json_t *service,
-                          struct sw_err *err)
+static bool has_route(const json_t *service)
 {
-    struct routes_input in = { .service = service,
-                               .unchanged_ns = a->replicas.uptime_ns,
-                               .settle_ns = a->replicas.route_settle_ns,
-                               .only_others_changed = a->only_others_changed };
-    const struct finding tasks = a->finding;
-    json_auto_t *filters = json_object();
-    json_auto_t *routes = NULL;
-    json_auto_t *https = NULL;
-    struct finding found;
+    const char *key;
+    json_t *value;
 
-    filters_set(filters, "service", js_str(service, "Spec.Name"));
-    if (verdict_get_extension(cli, "/routes", filters, &routes, err) < 0 ||
-        verdict_get_extension(cli, "/https", NULL, &https, err) < 0)
-        return err->code;
-    if (routes == NULL) {
-        (void)finding_set(&a->finding, FINDING_FAILED,
-                          "it has a route, but the leader does not support HTTPS");
-        return 0;
+    json_object_foreach(js_get(service, "Spec.Labels"), key, value)
+    {
+        if (strcmp(key, SW_LABEL_ROUTE) == 0 || text_prefix(key, SW_LABEL_ROUTE "."))
+            return true;
     }
-    in.routes = routes;
-    in.https = https;
-    in.now_ns = sw_mono_ns();
-    if (!change_is_empty(&a->change))
-        in.unchanged_ns = SW_MIN(in.unchanged_ns, in.now_ns - a->began_ns);
-    (void)routes_judge(&a->route_refused_ns, &in, &found);
-    (void)finding_set(&a->finding, found.state, "%s; %s", tasks.text, found.text);
-    return 0;
+    return false;
 }
 
 /* Sets a->finding. Return: 0; the error of a request. */
@@ -198,9 +177,10 @@ static int examine(struct cli *cli, struct awaited *a, json_t **nodes, struct sw
     a->finding.state = FINDING_PENDING;
     if (examine_tasks(cli, a, service, nodes, &a->finding, err) < 0)
         return err->code;
-    if (a->finding.state == FINDING_READY && routes_are_requested(service) &&
-        examine_routes(cli, a, service, err) < 0)
-        return err->code;
+    if (a->finding.state == FINDING_READY && has_route(service))
+        (void)finding_set(&a->finding, FINDING_FAILED,
+                          "it has a route, but the daemon does not support HTTPS or has refused "
+                          "POST /services/watch");
     /* It may have been rolled back or stopped between the requests. The next poll shows that. */
     if (a->finding.state == FINDING_READY && !replicas_match(&a->replicas, service))
         a->finding.state = FINDING_PENDING;
@@ -211,7 +191,7 @@ void verdict_expect(struct verdict *v, struct cli *cli, const struct args *args,
                     const struct verdict_request *request)
 {
     json_auto_t *service = NULL;
-    struct sw_err ignored; /* the first poll reads it again */
+    struct sw_err ignored; /* verdict_wait() reads it again */
     struct awaited *a;
 
     if (!verdict_is_requested(args))
@@ -224,7 +204,6 @@ void verdict_expect(struct verdict *v, struct cli *cli, const struct args *args,
         .until_complete = request->until_complete,
         .change = { .before = json_deep_copy(request->before),
                     .is_rollback = request->is_rollback },
-        .began_ns = sw_mono_ns(),
     };
     (void)examine_change(cli, a, &service, &ignored);
     if (a->finding.state != FINDING_FAILED)
@@ -233,14 +212,33 @@ void verdict_expect(struct verdict *v, struct cli *cli, const struct args *args,
 
 /* ---- all services ---------------------------------------------------------------------------- */
 
+/* Repeats the first read of the services for which it has failed. */
+static int read_missing_changes(void *arg, struct sw_err *err)
+{
+    const struct waiting *w = arg;
+
+    for (size_t i = 0; i < w->verdict->n; i++) {
+        struct awaited *a = &w->verdict->services[i];
+        json_auto_t *service = NULL;
+
+        if (a->change.after != NULL || a->finding.state == FINDING_FAILED ||
+            examine_change(w->cli, a, &service, err) == 0)
+            continue;
+        if (err->code != SW_E_NOT_FOUND)
+            return poll_request_failed(err);
+        (void)finding_set(&a->finding, FINDING_FAILED, SW_WAIT_REMOVED_TEXT);
+    }
+    return 0;
+}
+
 /* Return: as stack_watch(). */
 static int follow_leader(const struct verdict *v, struct cli *cli, const struct args *args)
 {
     json_auto_t *body = json_pack("{s:[]}", "Services");
 
     for (const struct awaited *a = v->services; a < v->services + v->n; a++) {
-        if (a->change.version == 0 || a->finding.state == FINDING_FAILED)
-            return -1; /* the daemon has no history, or the first check has the result */
+        if (a->change.version == 0)
+            return -1; /* dockerd has no history */
         (void)json_array_append_new(
             js_get(body, "Services"),
             json_pack("{s:s,s:s,s:I,s:s,s:b,s:b}", "ID", js_str(a->change.after, "ID"), "Name",
@@ -302,25 +300,29 @@ static size_t explain_all(const struct verdict *v, struct cli *cli, const struct
 int verdict_wait(struct verdict *v, struct cli *cli, const struct args *args)
 {
     struct waiting w = { .verdict = v, .cli = cli };
-    const struct poll_options poll = { .client = cli->client,
-                                       .check = check,
-                                       .arg = &w,
-                                       .interval_ms = (unsigned)SW_MIN(
-                                           POLL_MS + POLL_SERVICE_MS * v->n, POLL_MAX_MS),
-                                       .deadline_ns = poll_deadline(verdict_timeout_ns(args)) };
+    struct poll_options poll = { .client = cli->client,
+                                 .check = read_missing_changes,
+                                 .arg = &w,
+                                 .interval_ms = (unsigned)SW_MIN(POLL_MS + POLL_SERVICE_MS * v->n,
+                                                                 POLL_MAX_MS),
+                                 .deadline_ns = poll_deadline(verdict_timeout_ns(args)) };
     struct sw_err err;
-    bool changed = false;
     int r;
 
-    r = v->n > 0 ? follow_leader(v, cli, args) : 0;
+    if (v->n == 0)
+        return 0;
+    if (poll_until(&poll, &err) < 0) {
+        cli_report(cli, &err);
+        return 1;
+    }
+    if (explain_all(v, cli, args, FINDING_FAILED) > 0)
+        return 1;
+    r = follow_leader(v, cli, args);
     if (r >= 0)
         return r;
-    for (size_t i = 0; i < v->n; i++)
-        changed |= !change_is_empty(&v->services[i].change);
-    for (size_t i = 0; i < v->n; i++)
-        v->services[i].only_others_changed = changed && change_is_empty(&v->services[i].change);
     progress_init(&w.progress, stdout, args_bool(args, "quiet"));
     w.progress.once = true;
+    poll.check = check;
     r = poll_until(&poll, &err);
     progress_fini(&w.progress);
     (void)fflush(stdout);

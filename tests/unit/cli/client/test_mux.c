@@ -230,14 +230,16 @@ static void first_request_and_its_answer_are_one_write_each(void **state)
     assert_receives(f, client, "answer");
 }
 
-static void client_that_waits_for_the_response_gets_nothing_else(void **state)
+static void client_that_waits_for_the_response_gets_it_with_a_heartbeat(void **state)
 {
+    static const char expected[] = MUX_RESPONSE "\0\0\0\0\3\0\0\0";
     struct fixture *f = *state;
     char got[256];
 
     mux_respond(f->server, "");
-    run_alone(f, f->server, 3);
-    assert_int_equal(read(f->transport[0], got, sizeof(got)), strlen(MUX_RESPONSE));
+    assert_int_equal(mux_poll(f->server, NULL, 0, 0, &f->err), 0);
+    assert_int_equal(read(f->transport[0], got, sizeof(got)), sizeof(expected) - 1);
+    assert_memory_equal(got, expected, sizeof(expected) - 1);
 }
 
 static void silence_is_counted_once_the_server_has_sent_a_heartbeat(void **state)
@@ -270,7 +272,7 @@ int main(void)
         TEST(stream_that_cannot_be_connected_is_closed),
         TEST(server_cannot_open_a_stream_or_get_an_oversized_frame),
         TEST(first_request_and_its_answer_are_one_write_each),
-        TEST(client_that_waits_for_the_response_gets_nothing_else),
+        TEST(client_that_waits_for_the_response_gets_it_with_a_heartbeat),
         TEST(silence_is_counted_once_the_server_has_sent_a_heartbeat),
     };
 

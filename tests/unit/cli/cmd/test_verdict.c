@@ -10,7 +10,6 @@
 
 #include "cli/cmd/verdict/change.h"
 #include "cli/cmd/verdict/replicas.h"
-#include "cli/cmd/verdict/routes.h"
 #include "cli/cmd/verdict/verdict.h"
 #include "common/base/macro.h"
 
@@ -21,8 +20,7 @@ struct fixture {
     struct replicas replicas;
     struct change change;
     struct finding finding;
-    int64_t now_ns, refused_ns;
-    bool only_others_changed;
+    int64_t now_ns;
 };
 
 static json_t *parse(const char *text)
@@ -393,70 +391,6 @@ static void without_a_history_any_change_but_autoscaling_overtakes(void **state)
     assert_int_equal(judge_change(f, NULL), FINDING_FAILED);
 }
 
-/* ---- routes ---------------------------------------------------------------------------------- */
-
-static enum finding_state judge_route(struct fixture *f, int seconds, const char *members)
-{
-    json_auto_t *routes =
-        parse("[{'ServiceID':'other','Cause':'label'},{'ServiceID':'s','Name':'a.test'}]");
-    json_auto_t *more = parse(members);
-
-    json_object_update(json_array_get(routes, 1), more);
-    f->now_ns += seconds * SW_NS_PER_S;
-    return routes_judge(&f->refused_ns,
-                        &(struct routes_input){ .service = f->service,
-                                                .routes = routes,
-                                                .settle_ns = 10 * SW_NS_PER_S,
-                                                .only_others_changed = f->only_others_changed,
-                                                .unchanged_ns = seconds * SW_NS_PER_S,
-                                                .now_ns = f->now_ns },
-                        &f->finding);
-}
-
-static void route_needs_a_valid_certificate_and_time_for_the_probes(void **state)
-{
-    struct fixture *f = *state;
-
-    assert_int_equal(judge_route(f, 9, "{}"), FINDING_PENDING);
-    assert_int_equal(judge_route(f, 10, "{}"), FINDING_READY);
-    assert_int_equal(judge_route(f, 10, "{'TLS':true}"), FINDING_PENDING);
-    assert_int_equal(judge_route(f, 10, "{'Cause':'port'}"), FINDING_PENDING);
-    assert_int_equal(
-        judge_route(f, 10, "{'TLS':true,'Cause':'certificate','ExpiresAt':'2029-01-01T00:00:00Z'}"),
-        FINDING_PENDING);
-    assert_int_equal(
-        judge_route(f, 10, "{'TLS':true,'Cause':'certificate','ExpiresAt':'2031-01-01T00:00:00Z'}"),
-        FINDING_READY);
-}
-
-static void route_with_failed_requests_still_needs_the_other_checks(void **state)
-{
-    struct fixture *f = *state;
-
-    f->only_others_changed = true;
-    assert_int_equal(judge_route(f, 9, "{'Cause':'requests'}"), FINDING_PENDING);
-    assert_int_equal(judge_route(f, 10, "{'Cause':'requests','TLS':true}"), FINDING_PENDING);
-    assert_int_equal(judge_route(f, 10, "{'Cause':'requests'}"), FINDING_READY);
-}
-
-static void failing_requests_are_waited_for_except_beside_a_canary(void **state)
-{
-    struct fixture *f = *state;
-
-    assert_int_equal(judge_route(f, 60, "{'Cause':'requests'}"), FINDING_PENDING);
-    set(f, "UpdateStatus.AwaitsPromotion", "true");
-    assert_int_equal(judge_route(f, 10, "{'Cause':'requests'}"), FINDING_READY);
-}
-
-static void conflict_fails_only_if_it_lasts(void **state)
-{
-    struct fixture *f = *state;
-
-    assert_int_equal(judge_route(f, 0, "{'Cause':'conflict'}"), FINDING_PENDING);
-    assert_int_equal(judge_route(f, 10, "{'Cause':'conflict','Problem':'taken'}"), FINDING_FAILED);
-    assert_string_equal(f->finding.text, "route a.test: taken");
-}
-
 static void lasting_reason_that_does_not_fit_the_terminal_is_printed_once_in_full(void **state)
 {
     const struct finding f = {
@@ -502,10 +436,6 @@ int main(void)
         T(deploy_of_the_version_that_is_being_restored_succeeds),
         T(change_before_the_first_read_overtakes),
         T(without_a_history_any_change_but_autoscaling_overtakes),
-        T(route_needs_a_valid_certificate_and_time_for_the_probes),
-        T(route_with_failed_requests_still_needs_the_other_checks),
-        T(failing_requests_are_waited_for_except_beside_a_canary),
-        T(conflict_fails_only_if_it_lasts),
         cmocka_unit_test(lasting_reason_that_does_not_fit_the_terminal_is_printed_once_in_full),
     };
 

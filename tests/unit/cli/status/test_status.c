@@ -161,7 +161,7 @@ static void problem_is_shown_with_its_remedy_and_its_stack(void **state)
               "'Detail':'D\\u001b[2J','Remedy':'R.','Command':'swarm c'}"));
     add(r.summary.body, "Services.Unconverged",
         parse("{'Name':'blog_web','Stack':'blog','RunningTasks':1,'DesiredTasks':2,"
-              "'UpdateState':'paused','AwaitsPromotion':true}"));
+              "'Health':'updating','UpdateState':'paused','AwaitsPromotion':true}"));
     expect(STATUS_PROBLEMS, "\nERROR     S, for 5 minutes: D\\x1b[2J\n"
                             "          R.\n"
                             "          $ swarm c\n"
@@ -262,7 +262,8 @@ static void text_is_bounded_unless_all_is_asked_for(void **state)
             parse("{'Severity':'warning','Summary':'S','Stack':'s%d','Detail':'%s','Remedy':'R'}",
                   i, word));
         add(r.problems.body, "Pending", parse("{'Summary':'S'}"));
-        add(r.summary.body, "Services.Unconverged", parse("{'Name':'%s'}", word));
+        add(r.summary.body, "Services.Unconverged",
+            parse("{'Name':'%s','Health':'degraded'}", word));
         add(r.summary.body, "Routes.Failing", parse("{'Name':'r','Problem':'%s'}", word));
         add(r.summary.body, "Data.Items", parse("{'Name':'v%d'}", i));
     }

@@ -9,6 +9,7 @@ swarm_test(test_endpoint_options SOURCES test_endpoint_options.c USES swarm_rule
 swarm_test(test_service_labels SOURCES test_service_labels.c USES swarm_rules)
 swarm_test(test_release SOURCES test_release.c USES swarm_rules)
 swarm_test(test_route SOURCES test_route.c USES swarm_rules)
+swarm_test(test_wait_routes SOURCES test_wait_routes.c USES swarm_rules)
 swarm_test(test_schedule SOURCES test_schedule.c USES swarm_rules)
 swarm_test(test_placement_labels SOURCES test_placement_labels.c USES swarm_rules)
 
