@@ -1,1 +1,1 @@
-swarm_library(cli_provision USES cli_client cli_render cli_spec swarm_crypto swarm_io swarm_rules)
+swarm_library(cli_provision USES cli_client cli_render swarm_crypto swarm_io swarm_rules)

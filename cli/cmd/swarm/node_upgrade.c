@@ -219,7 +219,7 @@ static int print_notice(struct upgrade *u, struct sw_err *err)
 
     if (cli_get(u->cli, "/services", &services, err) < 0)
         return sw_err_wrap(err, "no node was upgraded");
-    notice_list(u->cluster, services, &changes);
+    notice_list(u->nodes, services, &changes);
     printf("This upgrade changes defaults; the changelog has all of them. In this cluster:\n");
     for (size_t i = 0; i < changes.n; i++)
         escape_print_line(stdout, "- %s.", changes.v[i]);

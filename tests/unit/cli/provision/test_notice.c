@@ -9,14 +9,6 @@
 
 #include "cli/provision/notice.h"
 
-#define FOR_ALL 3 /* the metadata service, the visualizer and deploys */
-
-#define MOUNTING(name, rest, mount)                                                                \
-    "{'Spec':{'Name':'" name "'," rest "'TaskTemplate':{'ContainerSpec':{'Mounts':[" mount "]}}}}"
-#define VOLUME "{'Type':'volume','Source':'data','Target':'/data'}"
-#define NFS                                                                                        \
-    "{'Type':'volume','Source':'nfs','VolumeOptions':{'DriverConfig':{'Options':{'type':'nfs'}}}}"
-
 /* @text has single quotes for double ones. */
 static json_t *load(const char *text)
 {
@@ -27,87 +19,68 @@ static json_t *load(const char *text)
     return json_loads(copy, 0, NULL);
 }
 
-/* @expected: for each paragraph, a word of it and then the names at its end */
-static void expect(const char *cluster_text, const char *services_text, const char *const *expected)
+/* Checks that the paragraph with @words ends with @names. If that is NULL, there must be no such paragraph. */
+static void expect(const char *nodes_text, const char *services_text, const char *words,
+                   const char *names)
 {
     SW_CLEANUP(strv_fini) struct strv out = { 0 };
-    json_auto_t *cluster = load(cluster_text);
+    json_auto_t *nodes = load(nodes_text);
     json_auto_t *services = load(services_text);
-    size_t n = 0;
+    const char *found = nullptr;
 
-    assert_non_null(services);
-    notice_list(cluster, services, &out);
-    for (; expected[2 * n] != NULL; n++) {
-        assert_true(n < out.n);
-        assert_non_null(strstr(out.v[n], expected[2 * n]));
-        assert_non_null(strstr(out.v[n], ": "));
-        assert_string_equal(out.v[n] + strlen(out.v[n]) - strlen(expected[2 * n + 1]),
-                            expected[2 * n + 1]);
+    assert_true(nodes != nullptr && services != nullptr);
+    notice_list(nodes, services, &out);
+    for (size_t i = 0; i < out.n; i++) {
+        if (strstr(out.v[i], words) != nullptr)
+            found = out.v[i];
     }
-    assert_int_equal(out.n, n + FOR_ALL);
-}
-#define EXPECT(cluster, services, ...)                                                             \
-    expect(cluster, services, (const char *[]){ __VA_ARGS__, NULL })
-
-static void volumes_are_named_unless_a_setting_decides(void **state)
-{
-    const char *services = "[" MOUNTING("db", "", VOLUME "," VOLUME) "," MOUNTING(
-        "cache", "'Labels':{'swarm.lost-volume':'new'},", VOLUME) "]";
-
-    (void)state;
-    EXPECT("{}", services, "wait", ": db", "drain", ": db", "health", ": db, cache");
-    EXPECT("{'InitialDrainVolume':'move'}", services, "wait", ": db", "health", ": db, cache");
-    EXPECT("{'Spec':{'Labels':{'swarm.lost-volume':'1h','swarm.drain-volume':'leave'}}}", services,
-           "health", ": db, cache");
+    if (names == nullptr) {
+        assert_null(found);
+        return;
+    }
+    assert_non_null(found);
+    assert_string_equal(found + strlen(found) - strlen(names), names);
 }
 
-static void one_replica_on_network_storage_is_named(void **state)
+static void every_cluster_is_told_about_joins_and_clones(void **)
 {
-    (void)state;
-    EXPECT("{}",
-           "[" MOUNTING("one", "'Mode':{'Replicated':{'Replicas':1}},",
-                        NFS) "," MOUNTING("two", "'Mode':{'Replicated':{'Replicas':2}},", NFS) "]",
-           "exclusive", ": one", "health", ": one, two");
+    expect("[]", "[]", "joins again", "labels and volumes");
+    expect("[]", "[]", "clone", "names the command");
 }
 
-static void start_first_with_data_is_named(void **state)
+#define READY "{'ID':'aaaaaaaaaaaaaaa','Description':{'Hostname':'a'},'Status':{'State':'ready'}}"
+#define DOWN  "{'ID':'bbbbbbbbbbbbbbb','Description':{'Hostname':'a'},'Status':{'State':'down'}}"
+
+static void nodes_that_are_down_are_named(void **)
 {
-    (void)state;
-    EXPECT("{}",
-           "[" MOUNTING("db", "'UpdateConfig':{'Order':'start-first'},", "{'Type':'bind'}") "]",
-           "health", ": db", "start-first", ": db");
+    expect("[" READY "]", "[]", "upgrade removes", nullptr);
+    expect("[" READY "," DOWN "]", "[]", "upgrade removes", ": a (bbbbbbbbbbbb)");
 }
 
-static void ports_without_an_address_are_named(void **state)
+static void further_ports_of_a_database_are_named_unless_they_have_an_address(void **)
 {
-    (void)state;
-    EXPECT("{}",
-           "[{'Spec':{'Name':'a','Labels':{'swarm.host-ip.81':'*'},'EndpointSpec':{'Ports':["
-           "{'Protocol':'tcp','PublishedPort':16379,'TargetPort':6379},"
-           "{'Protocol':'tcp','PublishedPort':5432,'TargetPort':5432,'HostIP':'127.0.0.1'},"
+    expect("[]",
+           "[{'Spec':{'Name':'mq','Labels':{'swarm.host-ip.81':'*'},'EndpointSpec':{'Ports':["
+           "{'Protocol':'tcp','PublishedPort':15672,'TargetPort':15672},"
+           "{'Protocol':'tcp','PublishedPort':5672,'TargetPort':5672},"
            "{'Protocol':'tcp','PublishedPort':81,'TargetPort':80},"
-           "{'Protocol':'tcp','PublishedPort':8080,'TargetPort':80}]}}}]",
-           "databases", ": a:16379", "firewall", ": a:8080");
-}
-
-static void wrong_labels_are_named(void **state)
-{
-    (void)state;
-    EXPECT(
-        "{}",
-        "[{'Spec':{'Name':'a','Labels':{'swarm.hostip':'127.0.0.1','swarm.cronjob.enable':'true'},"
-        "'TaskTemplate':{'ContainerSpec':{'Labels':{'swarm.cron':'@daily'}}}}}]",
-        "labels", ": a (swarm.hostip), a (swarm.cron)");
+           "{'Protocol':'tcp','PublishedPort':82,'TargetPort':80,'HostIP':'127.0.0.1'},"
+           "{'Protocol':'udp','TargetPort':53}]}}}]",
+           "database", ": mq:15672, mq:53");
+    expect("[]",
+           "[{'Spec':{'Name':'web','EndpointSpec':{'Ports':["
+           "{'Protocol':'tcp','PublishedPort':5432,'TargetPort':80}]}}},"
+           "{'Spec':{'Name':'mq','Labels':{'swarm.host-ip':'*'},'EndpointSpec':{'Ports':["
+           "{'Protocol':'tcp','TargetPort':5672},{'Protocol':'tcp','TargetPort':15672}]}}}]",
+           "database", nullptr);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(volumes_are_named_unless_a_setting_decides),
-        cmocka_unit_test(one_replica_on_network_storage_is_named),
-        cmocka_unit_test(start_first_with_data_is_named),
-        cmocka_unit_test(ports_without_an_address_are_named),
-        cmocka_unit_test(wrong_labels_are_named),
+        cmocka_unit_test(every_cluster_is_told_about_joins_and_clones),
+        cmocka_unit_test(nodes_that_are_down_are_named),
+        cmocka_unit_test(further_ports_of_a_database_are_named_unless_they_have_an_address),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
