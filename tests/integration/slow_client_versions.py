@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The client with daemons of other releases, and the previous client with the current daemon.
 
-A cluster of 1.9 is installed over SSH and upgraded by today's client. node4 is the laptop."""
+A cluster of 2.0 is installed over SSH and upgraded by today's client. node4 is the laptop."""
 import pathlib
 import subprocess
 
@@ -17,18 +17,18 @@ from helpers.steps import step
 from helpers.task_files import QUICK
 
 lab, machines = ssh_lab.lab, ssh_lab.machines  # fixtures
-TOO_OLD = "runs a release before swarm 1.9, which does not work with 2.0: upgrade to 1.9 first"
+TOO_OLD = "runs a release before swarm 2.0, which does not work with 3.0: upgrade to 2.0 first"
 STACK = "services:\n  app:\n    image: busybox:1\n    command: sleep 100000\n    stop_grace_period: 0s\n"
 
 
 def waits_for(*names):
-    return f"needs swarm 2.0 on every node, and it is missing on {', '.join(names)}: "
+    return f"needs swarm 3.0 on every node, and it is missing on {', '.join(names)}: "
 
 
 @pytest.fixture(scope="module")
 def previous(machines):
-    """Packages 1.8 and 1.9 in folders of these names, and returns a function that runs the client of 1.9."""
-    for name, commit in ("1.8", earlier.TOO_OLD), ("1.9", earlier.PREVIOUS):
+    """Packages 1.9 and 2.0 in folders of these names, and returns a function that runs the client of 2.0."""
+    for name, commit in ("1.9", earlier.TOO_OLD), ("2.0", earlier.PREVIOUS):
         earlier.skip_without(commit)
         programs = pathlib.Path(earlier.cached_release(commit))
         make_package(machines.share / name, built_version(programs), programs=programs)
@@ -54,50 +54,51 @@ def expect_deploys_to_wait(lab, share, node, *missing):
     run("service", "scale", "-d", "web=2")
     run("service", "update", "-d", "--replicas", "1", "--force", "web")
     run("service", "restart", "-d", "web")
-    assert "Deploys are refused until these nodes run swarm 2.0" in run("doctor", check=False).stdout
+    assert "Deploys are refused until these nodes run swarm 3.0" in run("doctor", check=False).stdout
 
 
 @step()
-def test_daemon_of_1_8_gets_one_message(lab, machines, previous):
-    machines.client(f"swarm init --package /mnt/share/1.9/*.deb root@{lab.ip(1)}")
-    machines.client(f"cd /mnt/share/1.9; swarm node add --manager root@{lab.ip(2)}")
-    machines.sh(3, "dpkg -i /mnt/share/1.8/*.deb")
+def test_daemon_of_1_9_gets_one_message(lab, machines, previous):
+    machines.client(f"swarm init --package /mnt/share/2.0/*.deb root@{lab.ip(1)}")
+    machines.client(f"cd /mnt/share/2.0; swarm node add --manager root@{lab.ip(2)}")
+    machines.sh(3, "dpkg -i /mnt/share/1.9/*.deb")
     assert "the machine " + TOO_OLD in machines.client(f"swarm node add root@{lab.ip(3)}", status=1)
     for command in ("ps",), ("volume", "create", "v"), ("wait", "c"):
         assert "the daemon " + TOO_OLD in swarm(lab, *command, node=3, fails=True).stderr
-    assert swarm(lab, "version", "--format", "{{.Server.Version}}", node=3).stdout.startswith("1.8.0+git")
+    assert swarm(lab, "version", "--format", "{{.Server.Version}}", node=3).stdout.startswith("1.9.0+git")
 
 
-@step(test_daemon_of_1_8_gets_one_message)
+@step(test_daemon_of_1_9_gets_one_message)
 def test_upgrade_checks_every_node_first(lab, machines):
     machines.sh(3, f"swarm join --token {lab.api('GET', '/swarm')['JoinTokens']['Worker']} {lab.ip(1)}")
     wait_for("node3", lambda: ssh_lab.nodes(lab)["node3"]["Status"]["State"] == "ready")
     for which in "--all", "node2":
         output = machines.client(f"swarm node upgrade /mnt/share/current {which}", status=1)
         assert "no node was upgraded" in output and TOO_OLD in output and "installing" not in output
-    assert "deploys work again" not in machines.client("swarm node upgrade --all /mnt/share/1.9")
-    assert {version[:3] for version in versions(lab).values()} == {"1.9"}
+    assert "deploys work again" not in machines.client("swarm node upgrade --all /mnt/share/2.0")
+    assert {version[:3] for version in versions(lab).values()} == {"2.0"}
 
 
 @step(test_upgrade_checks_every_node_first)
-def test_client_refuses_deploys_that_a_leader_of_1_9_would_accept(lab, machines, previous):
+def test_client_refuses_deploys_that_a_leader_of_2_0_would_accept(lab, machines, previous):
     lab.images("busybox")
-    previous("service", "create", *QUICK, "--name", "web", "--mount", "src=data,dst=/data", "busybox:1", "sleep", "1d")
+    previous("service", "create", *QUICK, "--name", "web", "-p", "5672:5672", "-p", "15672:15672", "busybox:1",
+             "sleep", "1d")
     expect_deploys_to_wait(lab, machines.share, 1, "node1", "node2", "node3")
     output = machines.client("swarm node upgrade /mnt/share/current node2")
     notice = output[:output.index("installing the package")]
-    assert "without their volumes after ten minutes: web.\n" in notice and "metadata service" in notice
+    assert "replaces its former node" in notice and "127.0.0.1: web:15672.\n" in notice
     assert waits_for("node1", "node3") in output and "deploys work again" not in output
     for node in 1, 2:
         expect_deploys_to_wait(lab, machines.share, node, "node1", "node3")
 
 
-@step(test_client_refuses_deploys_that_a_leader_of_1_9_would_accept)
+@step(test_client_refuses_deploys_that_a_leader_of_2_0_would_accept)
 def test_downgrade_is_possible_until_the_last_node_is_upgraded(lab, machines):
-    back = "swarm node upgrade --allow-downgrade /mnt/share/1.9 node2"
+    back = "swarm node upgrade --allow-downgrade /mnt/share/2.0 node2"
     machines.client("swarm node upgrade /mnt/share/current node1")
     expect_deploys_to_wait(lab, machines.share, 1, "node3")
-    assert "changes defaults" not in machines.client(back) and versions(lab)["node2"].startswith("1.9")
+    assert "changes defaults" not in machines.client(back) and versions(lab)["node2"].startswith("2.0")
     assert machines.client("swarm node upgrade --all /mnt/share/current").endswith("deploys work again.\n")
     swarm(lab, "deploy", "new", cwd=machines.share)
     output = machines.client(back, status=1)
@@ -105,7 +106,7 @@ def test_downgrade_is_possible_until_the_last_node_is_upgraded(lab, machines):
 
 
 @step(test_downgrade_is_possible_until_the_last_node_is_upgraded)
-def test_client_of_1_9_works_with_the_upgraded_cluster(lab, machines, previous):
+def test_client_of_2_0_works_with_the_upgraded_cluster(lab, machines, previous):
     assert lab.api("GET", "/info")["ServerVersion"] == lab.api("GET", "/version")["Version"] == "1.9.0"
     for node in 1, 2:
         assert previous("info", "--format", "{{.ServerVersion}}", node=node).stdout.strip() == built_version()
@@ -116,9 +117,9 @@ def test_client_of_1_9_works_with_the_upgraded_cluster(lab, machines, previous):
 
 
 @step(test_downgrade_is_possible_until_the_last_node_is_upgraded)
-def test_machine_with_1_9_is_not_added_afterwards(lab, machines):
-    machines.sh(3, "swarm leave; dpkg -i /mnt/share/1.9/*.deb")
-    needs = "runs swarm 1.9, but this cluster needs 2.0: install 2.0 there"
+def test_machine_with_2_0_is_not_added_afterwards(lab, machines):
+    machines.sh(3, "swarm leave; dpkg -i /mnt/share/2.0/*.deb")
+    needs = "runs swarm 2.0, but this cluster needs 3.0: install 3.0 there"
     assert "the machine " + needs in machines.client(f"swarm node add root@{lab.ip(3)}", status=1)
     token = lab.api("GET", "/swarm")["JoinTokens"]["Worker"]
     assert "node3 " + needs in swarm(lab, "join", "--token", token, lab.ip(1), node=3, fails=True).stderr
@@ -132,17 +133,17 @@ def test_daemon_refuses_only_writes_of_our_client_of_a_distant_release(lab):
         answer = connection.getresponse()
         return answer.status, answer.headers["Swarm-Release"], answer.read().decode()
 
-    for release, word in ("14", "older"), ("18", "newer"):
+    for release, word in ("15", "older"), ("19", "newer"):
         status, number, text = ask("DELETE", "/services/none", release)
-        assert (status, number) == (400, "16") and f"more than one release {word} than the daemon" in text
-        assert ask("GET", "/nodes", release)[:2] == (200, "16")
+        assert (status, number) == (400, "17") and f"more than one release {word} than the daemon" in text
+        assert ask("GET", "/nodes", release)[:2] == (200, "17")
         assert ask("POST", "/nodes/node1/ping", release)[0] == 200
         assert ask("DELETE", "/services/none", release, "Docker-Client/28")[0] == 404
-    assert ask("DELETE", "/services/none", "17")[0] == 404
+    assert ask("DELETE", "/services/none", "18")[0] == 404
 
 
 def test_client_sends_nothing_but_version_to_a_daemon_of_a_distant_release(tmp_path):
-    daemon = FakeDaemon(str(tmp_path / "socket"), [(".*", (200, {}, {"Swarm-Release": "18"}))])
+    daemon = FakeDaemon(str(tmp_path / "socket"), [(".*", (200, {}, {"Swarm-Release": "19"}))])
 
     def run(*args):
         return subprocess.run([SWARM, "-H", daemon.host, *args], capture_output=True, text=True, timeout=30)

@@ -32,13 +32,13 @@ from helpers.task_files import QUICK, inside
 from helpers.upgrades import install
 from helpers.writers import Writer
 
-RELEASE = 16
+RELEASE = 17
 CURRENT = "current"  # in place of a commit
 MANAGERS, WORKER, SPARE = (1, 2, 3), 4, 5
 NODES = (*MANAGERS, WORKER)
-MUST_WAIT = "needs swarm 2.0 on every node, and it is missing on {}: "
-MUST_UPGRADE = "runs swarm 1.9, but this cluster needs 2.0: install 2.0 there"
-IS_TOO_OLD = "runs a release before swarm 1.9, which does not work with 2.0: upgrade to 1.9 first, or stop swarm there"
+MUST_WAIT = "needs swarm 3.0 on every node, and it is missing on {}: "
+MUST_UPGRADE = "runs swarm 2.0, but this cluster needs 3.0: install 3.0 there"
+IS_TOO_OLD = "runs a release before swarm 2.0, which does not work with 3.0: upgrade to 2.0 first, or stop swarm there"
 SERVER = ("busybox:1", "httpd", "-f", "-h", "/etc")
 PROJECT = """
 services:
@@ -60,7 +60,6 @@ class Cluster(Lab):
         self.installed, self.unlock_key = {}, None
 
     def form(self, commit, managers=MANAGERS, workers=(WORKER,), spares=()):
-        """All nodes get the image first, because a new one raises a cluster of 1.9 to level 2."""
         self.env["SWARM_BIN"] = earlier.build(PREVIOUS, self.folder)
         self.up(max(*managers, *workers, *spares), join=False)
         for node in (*managers, *workers, *spares):
@@ -237,8 +236,7 @@ def request(netns, address):
 def undisturbed(lab):
     """Runs a site and a database under load. No task may restart, no request fail and no commit be lost."""
     lab.docker("network", "create", "-d", "overlay", "inner")
-    lab.serve("site", "--mode", "global", "--network", "inner", "--publish", "8086:80",
-              "--constraint", f"node.hostname!=node{SPARE}")
+    lab.serve("site", "--mode", "global", "--network", "inner", "--publish", "8086:80")
     pids = [task["Status"]["ContainerStatus"]["PID"] for task in lab.wait_running("site", len(NODES), 60)]
     wait_for("the published port", lambda: all(lab.get(node, 8086, "/hostname") for node in NODES))
     wait_for("all tasks in DNS", lambda: all(len(ask(pid, "tasks.site")[1]) == len(NODES) for pid in pids))
@@ -273,12 +271,10 @@ def check_locked_after_a_reboot(lab):
 @pytest.mark.parametrize("order, locked", [("workers first", True), ("managers first", True), ("workers first", False),
                                            ("managers first", False)])
 def test_upgrade_disturbs_nothing(lab, order, locked):
-    """Without autolock, the cluster is at level 0."""
-    lab.form(PREVIOUS, spares=[SPARE])
+    lab.form(PREVIOUS)
     if locked:
         autolock(lab)
     with undisturbed(lab):
-        assert (lab.level() > 0) == locked
         if order == "workers first":
             for node in WORKER, 3, 2:
                 lab.change(node)
@@ -299,15 +295,14 @@ def test_upgrade_disturbs_nothing(lab, order, locked):
 
 @pytest.mark.parametrize("locked", [True, False])
 def test_downgrade_halfway_disturbs_nothing(lab, locked):
-    lab.form(PREVIOUS, spares=[SPARE])
+    lab.form(PREVIOUS)
     if locked:
         autolock(lab)
     with undisturbed(lab):
-        assert (lab.level() > 0) == locked
         for node in WORKER, 1:
             lab.change(node)
         lab.elect(1)
-        wait_for("the leader's migration", lambda: lab.release() == RELEASE - 1)
+        assert lab.release() == RELEASE - 1
         for node in 1, WORKER:
             lab.change(node, PREVIOUS)
         lab.elect(1)
@@ -350,6 +345,7 @@ def test_only_deploys_wait_for_the_last_node(lab, leader, upgraded, missing):
     before = lab.objects()
     for node in MANAGERS:
         assert MUST_WAIT.format(missing) in lab.deploy("shop", node=node, fails=True).stderr
+        assert MUST_WAIT.format(missing) in swarm(lab, "service", "create", "-d", *SERVER, node=node, fails=True).stderr
         if lab.installed[leader] == CURRENT:  # which also refuses the clients that do not check first
             for command in ("create", "-d", "--name", "new", *SERVER), ("update", "-d", "--env-add", "A=b", "web"):
                 assert MUST_WAIT.format(missing) in lab.docker("service", *command, node=node, check=False).stderr
@@ -359,6 +355,7 @@ def test_only_deploys_wait_for_the_last_node(lab, leader, upgraded, missing):
         for client in CURRENT, PREVIOUS:
             for command, expected in (("service ls", "2/2"), ("service ps web", "Running"), ("node ls", "Leader")):
                 assert expected in swarm(lab, *command.split(), node=node, program=f"{programs(client)}/swarm").stdout
+    assert swarm(lab, "service", "run", "web", "echo", "once").stdout == "once\n"
 
     swarm(lab, "service", "rollback", "web", node=2)
     assert lab.service("web")["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"] == ["VERSION=1"]
@@ -601,7 +598,7 @@ def test_every_kind_of_volume_keeps_its_data(lab, tmp_path):
 
 
 def test_volumes_follow_the_decisions_of_leaders_of_both_releases(lab):
-    """node2 and node3 run the previous release until the end. The tasks on the others get claims with tokens."""
+    """node2 and node3 run the previous release until the end."""
     lab.form(PREVIOUS)
     logs = Logs(lab, NODES)
     with logs.only_on(WORKER):
@@ -675,7 +672,7 @@ def test_previous_release_is_refused_after_the_upgrade(lab):
     lab.install(WORKER, PREVIOUS)
     log = lab.install(3, PREVIOUS)
     check_refused_with_its_tasks(lab, WORKER, containers, "node4 " + MUST_UPGRADE)
-    wait_for("the manager's refusal", lambda: "level 16" in log(), 60)
+    wait_for("the manager's refusal", lambda: "needs a later release than swarm 2.0" in log(), 60)
     assert refused(lab, "GET", "/nodes", node=3)[0] == 503
     assert lab.release() == RELEASE
 
@@ -710,8 +707,9 @@ def test_manager_changes_nothing_in_a_running_cluster_that_is_too_old(lab):
     before = lab.level(), lab.objects(), lab.containers(1, 2, WORKER), lab.api("GET", "/swarm")["Spec"]
     lab.run("kill", 3, "all")
     lab.start(3, CURRENT)
-    wait_for("the refusal of its Raft messages", lambda: "supports level 14: upgrade it" in lab.log(1), 60)
+    wait_for("the refusal of its Raft messages", lambda: "supports level 15: upgrade it" in lab.log(1), 60)
     wait_for("the advice", lambda: IS_TOO_OLD in refused(lab, "GET", "/nodes", node=3)[1], 60)
+    wait_for("its refusal of the leader", lambda: "the leader " + IS_TOO_OLD in lab.log(3), 60)
     old = lab.manager_pid(1)
     os.kill(old, signal.SIGTERM)
     wait_for("an election", lambda: lab.manager_pid(1) not in (None, old) and lab.leader([1]) in (1, 2), 60)
@@ -751,7 +749,7 @@ def test_stopped_cluster_that_is_too_old_opens(lab):
     lab.deploy("shop")
 
 
-# ---- ports that the previous release has opened ----
+# ---- ports that earlier releases have opened ----
 
 PORTS = """
 x-server: &server
@@ -769,7 +767,7 @@ services:
 
 
 def test_open_ports_stay_open_until_the_user_chooses(lab, tmp_path):
-    """The firewall of node2 admits everything by a rule."""
+    """1.9 has opened them, and the cluster passes through 2.0. The firewall of node2 admits everything by a rule."""
     def write(*labels):
         (tmp_path / "compose.yaml").write_text(PORTS % labels)
 
@@ -789,8 +787,8 @@ def test_open_ports_stay_open_until_the_user_chooses(lab, tmp_path):
     def tasks(*names):
         return {(t["ID"], t["Status"]["ContainerStatus"]["PID"]) for name in names for t in lab.running("shop_" + name)}
 
-    def upgrade(node):
-        lab.install(node, CURRENT)
+    def upgrade(node, commit):
+        lab.change(node, commit)
         wait_all_open()
         assert tasks("cache", "web", "db") == before
 
@@ -802,7 +800,7 @@ def test_open_ports_stay_open_until_the_user_chooses(lab, tmp_path):
         found = lab.api("GET", "/problems")
         return sorted(p["Name"] for p in found["Problems"] + found["Pending"] if p["Kind"] == "port-unrestricted")
 
-    lab.form(PREVIOUS, managers=[1], workers=[2, 3])
+    lab.form(TOO_OLD, managers=[1], workers=[2, 3])
     lab.run("exec", 2, "--", "sh", "-ec", "iptables -A INPUT -j ACCEPT; iptables -P INPUT DROP")
     deploy = ("deploy", "-f", str(tmp_path / "compose.yaml"))
     for label in ("version=1", "version=2"):
@@ -812,8 +810,9 @@ def test_open_ports_stay_open_until_the_user_chooses(lab, tmp_path):
     before = tasks("cache", "web", "db")
     assert len(before) == 3
 
-    for node in 2, 1, 3:
-        upgrade(node)
+    for commit in PREVIOUS, CURRENT:
+        for node in 2, 1, 3:
+            upgrade(node, commit)
     lab.wait_upgraded()
     assert [lab.node(node)["Description"].get("Firewall", "") for node in (1, 2, 3)] == ["", "iptables", ""]
     assert "127.0.0.1 only" in create("mysql", 3306)

@@ -13,8 +13,8 @@ from helpers.upgrades import install
 
 OLD_SHIMS = "17b1dbc"  # 1.6
 PREINST = f"{TOP}/deploy/packaging/preinst"
-REFUSAL = ("node1 runs a release before swarm 1.9, which does not work with 2.0: upgrade to 1.9 first, or stop swarm "
-           "there, install 2.0 and reboot")
+REFUSAL = ("node1 runs a release before swarm 2.0, which does not work with 3.0: upgrade to 2.0 first, or stop swarm "
+           "there, install 3.0 and reboot")
 
 
 @pytest.fixture
@@ -77,7 +77,7 @@ def refusal_of_swarmd(lab):
 
 def refusal_of_preinst(lab, installed, on_node=True):
     """Returns "" if it allows the upgrade."""
-    r = subprocess.run([*([LAB, "exec", "1", "--"] if on_node else []), "sh", PREINST, "upgrade", installed, "2.0.0"],
+    r = subprocess.run([*([LAB, "exec", "1", "--"] if on_node else []), "sh", PREINST, "upgrade", installed, "3.0.0"],
                        env=dict(lab.env, DPKG_ADMINDIR=lab.folders[0]), capture_output=True, text=True, timeout=60,
                        stdin=subprocess.DEVNULL)
     assert r.returncode == (1 if r.stderr else 0), r
@@ -90,16 +90,16 @@ def test_running_node_must_go_through_the_previous_release_and_needs_no_restart(
         "Image": "busybox:1", "Command": ["httpd", "-f", "-h", "/etc"], "Hostname": "echo", "StopSignal": "SIGKILL"})
     lab.wait_running("echo", 1)
     before = processes(lab)
-    assert refusal_of_preinst(lab, "1.8.0") == REFUSAL
-    assert refusal_of_preinst(lab, "1.9.0") == REFUSAL  # swarmd was not restarted after the installation
-    assert refusal_of_preinst(lab, "1.9.0", on_node=False) == ""
+    assert refusal_of_preinst(lab, "1.9.0") == REFUSAL
+    assert refusal_of_preinst(lab, "2.0.0") == REFUSAL  # swarmd was not restarted after the installation
+    assert refusal_of_preinst(lab, "2.0.0", on_node=False) == ""
     stop_swarmd(lab)
-    assert refusal_of_preinst(lab, "1.8.0") == REFUSAL
+    assert refusal_of_preinst(lab, "1.9.0") == REFUSAL
     assert refusal_of_swarmd(lab) == REFUSAL
 
     start(lab, lab.previous)
-    assert refusal_of_preinst(lab, "1.9.0") == ""
-    for _ in range(2):  # after 1.9, and after itself
+    assert refusal_of_preinst(lab, "2.0.0") == ""
+    for _ in range(2):  # after 2.0, and after itself
         stop_swarmd(lab)
         start(lab, earlier.TODAYS)
         assert processes(lab) == before and answers(lab)
@@ -111,28 +111,10 @@ def test_running_node_must_go_through_the_previous_release_and_needs_no_restart(
 
 
 @pytest.mark.parametrize("commit", [OLD_SHIMS])
-def test_old_container_is_named_until_it_has_been_restarted(lab):
-    stop_swarmd(lab)
-    start(lab, lab.previous)
-    (container,) = processes(lab)
-    refusal = f"{REFUSAL}; with 1.9, restart the containers that a release before 1.7 has started: {container[:12]}"
-    assert refusal_of_preinst(lab, "1.9.0") == refusal
-    stop_swarmd(lab)
-    assert refusal_of_swarmd(lab) == refusal
-
-    start(lab, lab.previous)
-    lab.docker("restart", "web")
-    assert refusal_of_preinst(lab, "1.9.0") == ""
-    stop_swarmd(lab)
-    start(lab, earlier.TODAYS)
-    assert list(processes(lab)) == [container] and answers(lab)
-
-
-@pytest.mark.parametrize("commit", [OLD_SHIMS])
-def test_stop_all_stops_old_containers(lab):
+def test_old_containers_are_refused_until_stop_all_has_stopped_them(lab):
     (pid,) = processes(lab).values()
     stop_swarmd(lab)
-    assert refusal_of_swarmd(lab).startswith(REFUSAL)
+    assert refusal_of_preinst(lab, "2.0.0") == refusal_of_swarmd(lab) == REFUSAL
     lab.run("exec", 1, "--", f"{lab.bin}/swarmd", "--stop-all", "--state-dir", f"/var/lib/swarm-lab/{lab.name}/1",
             "--run-dir", os.path.dirname(lab.sock(1)), "--cgroup-parent", f"swarm-lab-{lab.name}-1")
     assert not os.path.exists(f"/proc/{pid}")
@@ -144,9 +126,9 @@ def test_stop_all_stops_old_containers(lab):
 @pytest.mark.parametrize("commit", [earlier.TOO_OLD])
 def test_stopped_swarmd_without_running_containers_is_upgraded(lab):
     lab.docker("stop", "web")
-    assert refusal_of_preinst(lab, "1.8.0") == REFUSAL
+    assert refusal_of_preinst(lab, "1.9.0") == REFUSAL
     stop_swarmd(lab)
-    assert refusal_of_preinst(lab, "1.8.0") == ""
+    assert refusal_of_preinst(lab, "1.9.0") == ""
     start(lab, earlier.TODAYS)
     wait_for("the container to start", lambda: lab.docker("start", "web", check=False).returncode == 0)
     wait_for("the web server", lambda: answers(lab))

@@ -58,7 +58,7 @@ def test_ports_stay_with_their_owners_through_an_upgrade_and_reboots(lab, reques
         lab.run("kill", 1, "swarmd")
         lab.env["SWARM_BIN"] = earlier.TODAYS
         lab.run("start", 1)
-        wait_for("the end of the upgrade", lambda: lab.api("GET", "/swarm").get("Release") == 16, 90)
+        wait_for("the end of the upgrade", lambda: lab.api("GET", "/swarm").get("Release") == 17, 90)
         with HostListener(lab, 1, lab.ip(1), 8102):
             publish(lab, "new", 8102)
             expect(lab, 1, "127.0.0.1", 8102, "task")
