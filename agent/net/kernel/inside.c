@@ -102,7 +102,7 @@ static void inside_return_routes(struct nlk *nl, const struct kern_port *p, bool
 }
 
 /* Replaces the IPv4 return route by one with @mtu. It has its own table and rule, as in the containers
- * that the previous release starts. */
+ * that earlier releases have started. */
 static void inside_return_mtu4(struct nlk *nl, const struct kern_port *p, uint32_t mtu)
 {
     const struct sw_ip gateway = sw_ip4(RULES_RETURN_GATEWAY);

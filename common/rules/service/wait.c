@@ -54,7 +54,7 @@ static bool is_invalid(const struct sw_wait_route *route)
 static bool is_refused(const struct sw_wait_route *route)
 {
     return is_invalid(route) || has_cause(route, "conflict") || has_cause(route, "auth") ||
-           has_cause(route, "redirect") || has_cause(route, "upgrade");
+           has_cause(route, "redirect");
 }
 
 void sw_wait_routes_add(struct sw_wait_routes *w, const struct sw_wait_route *route)
