@@ -10,12 +10,13 @@ SWARM = os.path.join(BIN, "swarm")
 
 
 def swarm(lab, *args, node=1, stdin="", check=True, fails=False, status=None, timeout=180, env=None, cwd=None,
-          program=SWARM):
+          program=None):
     """Runs the client. It must succeed, or with fails=True fail, or end with the given status; check=False accepts all.
 
     The result also has "output": stdout, then stderr. All three are bytes if stdin is. env is added to our own."""
-    r = subprocess.run([program, "-H", "unix://" + lab.sock(node), *map(str, args)], input=stdin, capture_output=True,
-                       text=isinstance(stdin, str), timeout=timeout, env={**os.environ, **(env or {})}, cwd=cwd)
+    r = subprocess.run([program or SWARM, "-H", "unix://" + lab.sock(node), *map(str, args)], input=stdin,
+                       capture_output=True, text=isinstance(stdin, str), timeout=timeout,
+                       env={**os.environ, **(env or {})}, cwd=cwd)
     r.output = r.stdout + r.stderr
     as_expected = (r.returncode != 0) == fails if status is None else r.returncode == status
     assert as_expected or not check, f"swarm {args}: exit {r.returncode}\n{r.output}"

@@ -1,35 +1,30 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Creates, unpacks and inspects the data of earlier releases in tests/integration/states, whose README lists it.
-
-  tests/python -m helpers.frozen COMMIT FOLDER
-
-writes FOLDER/cluster-COMMIT-basic.tar.xz and FOLDER/cluster-COMMIT-full.tar.xz. Only this runs an earlier program."""
+"""Unpacks and inspects the data of earlier releases in tests/integration/states, whose README lists it. freezing.py
+creates that data."""
 import base64
 import contextlib
 import json
 import os
 import pathlib
 import shutil
-import signal
 import ssl
 import subprocess
-import sys
-import tempfile
 import time
 
-from helpers import cli, earlier, project_folder, snapshots
+from helpers import cli, snapshots
 from helpers.cli import swarm
 from helpers.clocks import Clocks
 from helpers.https_lab import Https
 from helpers.lab import Lab, wait_for
 from helpers.mock_volume_plugin import MockVolumePlugin, plugin_dir
-from helpers.own_names import TOP, own_folder
-from helpers.task_files import QUICK, inside
+from helpers.own_names import TOP
+from helpers.task_files import inside
 
 STATES = os.path.join(TOP, "tests/integration/states")
 RELEASE = 17  # SW_RELEASE
 FIRST, SECOND, THIRD, FOURTH, FIFTH = COMMITS = ("2f81214", "7a342ee", "17b1dbc", "3719a298", "23352ca7")
-CLUSTERS = ("cluster-7031de1b-basic", "cluster-7031de1b-full")
+FULL_CLUSTERS = ("cluster-7031de1b-full", "cluster-3c3a91c9")
+CLUSTERS = ("cluster-7031de1b-basic", *FULL_CLUSTERS)
 REPLICATED = ("replicated-7031de1b",)
 STATE = "t1-state"  # the lab that wrote a state, unless its seen.json names another; part of paths on disk
 WEBHOOK_PORT = 9001  # on the lab's client host
@@ -41,60 +36,9 @@ HOST_FOLDER = "/var/opt"  # each node has its own; paths of bind mounts cannot b
 LOGIN = "jürgen:geheim"
 TAR = ("tar", "--xattrs", "--xattrs-include=trusted.*")
 
-# The images have programs without a C library, of less than 1 KiB.
-SYSCALL = """
-static long call(long n, long a, long b, long c, long d)
-{
-    long r;
-    register long r10 __asm__("r10") = d;
-    __asm__ volatile("syscall" : "=a"(r) : "0"(n), "D"(a), "S"(b), "d"(c), "r"(r10) : "rcx", "r11", "memory");
-    return r;
-}"""
-# Waits for a signal. It uses sigtimedwait because the kernel does not deliver unhandled signals to PID 1.
-PAUSE = """
-void _start(void)
-{
-    unsigned long all = ~0UL;
-    int info[32];
-    call(14 /* rt_sigprocmask */, 0, (long)&all, 0, 8);
-    call(128 /* rt_sigtimedwait */, (long)&all, (long)info, 0, 8);
-    call(231 /* exit_group */, 0, 0, 0, 0);
-}"""
-# Answers each HTTP request on port 5432 with "served".
-SERVE = r"""
-void _start(void)
-{
-    static const char address[16] = { 2 /* AF_INET */, 0, 5432 >> 8, 5432 & 255 };
-    static const char response[] = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 6\r\n\r\nserved";
-    char request[4096];
-    long listener = call(41 /* socket */, 2, 1, 0, 0);
-    call(49 /* bind */, listener, (long)address, sizeof(address), 0);
-    call(50 /* listen */, listener, 16, 0, 0);
-    for (;;) {
-        long fd = call(43 /* accept */, listener, 0, 0, 0);
-        call(0 /* read */, fd, (long)request, sizeof(request), 0);
-        call(1 /* write */, fd, (long)response, sizeof(response) - 1, 0);
-        call(3 /* close */, fd, 0, 0, 0);
-    }
-}"""
-
-COMPOSE = """
-x-quick: &quick {stop_grace_period: 0s, deploy: {update_config: {monitor: 1ms}}}
-secrets: {password: {file: ./password}}
-volumes: {rows: {}}
-services:
-  db: {<<: *quick, image: "pause:1", secrets: [password], volumes: ["rows:/rows", /unnamed]}
-"""
-FULL_COMPOSE = COMPOSE + """\
-  web:
-    <<: *quick
-    build: ./web
-    secrets: [password]
-    environment: {URL: 'db://:{{secret "password"}}@db'}
-    volumes: ["./conf:/conf:ro", "./motd:/motd:ro", "./uploads:/uploads"]
-"""
 PROJECT = {"web/Dockerfile": "FROM pause:1\nCOPY built /built\n", "web/built": "built before",
            "conf/site.conf": "first\r\n", "motd": "a single file", "uploads/seed": "from the project"}
+LARGE_FILE = "a line that is repeated\n" * 20000  # of several chunks
 
 
 def data_folder(lab):
@@ -123,217 +67,12 @@ def by_node(lab, service):
     return {lab.number_of(task["NodeID"]): task for task in lab.running(service)}
 
 
-# ---- filling a cluster ----
-
-def import_image(lab, name, program, *changes):
-    with tempfile.TemporaryDirectory() as folder:
-        subprocess.run(["gcc", "-Os", "-static", "-nostdlib", "-fno-asynchronous-unwind-tables", "-fno-stack-protector",
-                        "-Wl,--build-id=none,-N,-s,--no-warn-rwx-segments", "-xc", "-", "-o", f"{folder}/{name}"],
-                       input=SYSCALL + program, text=True, check=True, timeout=60)
-        subprocess.run(["tar", "-cf", "image.tar", name], cwd=folder, check=True, timeout=60)
-        lab.docker("import", *(f"--change={c}" for c in (f'CMD ["/{name}"]', *changes)), f"{folder}/image.tar",
-                   f"{name}:1")
-
-
-def fill_images(lab):
-    """Runs before the nodes form a cluster, because 1.9 raises the feature level when a node's images change."""
-    import_image(lab, "pause", PAUSE)
-    import_image(lab, "with-volume", PAUSE, "VOLUME /declared")
-    import_image(lab, "serve", SERVE)
-    lab.docker("save", "-o", f"{data_folder(lab)}/images.tar", "pause:1", "with-volume:1", "serve:1")
-    lab.docker("load", "-i", f"{data_folder(lab)}/images.tar", node=2)
-
-
-def fill(lab):
-    """Creates one object of each kind."""
-    lab.docker("secret", "create", "--label", "of=before", "key", "-", stdin="the secret")
-    lab.docker("config", "create", "words", "-", stdin="the config")
-    lab.docker("network", "create", "-d", "overlay", "--subnet", "10.44.0.0/24", "--label", "of=before", "inner")
-    lab.docker("node", "update", "--label-add", "room=cellar", "node1")
-    lab.docker("service", "create", "--detach", "--name", "keyed", "--replicas", "0", "--secret", "key",
-               "--config", "source=words,target=/words", "pause:1")
-    lab.docker("service", "create", "--detach", "--name", "steady", "--replicas", "2", "--network", "inner",
-               "--publish", "8070:80", "--mount", "type=volume,source=data,target=/data,volume-label=of=before",
-               "--label", "of=before", "--env", "A=b", "pause:1")
-    with open(f"/proc/{lab.container_pid(lab.wait_running('steady', 2)[0], 1)}/root/data/file", "w") as f:
-        f.write("written before")
-
-
-def fill_standalone(lab):
-    """Containers of "docker run", running and not, with a bridge network, an overlay network and volumes."""
-    lab.docker("network", "create", "--subnet", "10.45.0.0/24", "--label", "of=before", "local")
-    lab.docker("network", "create", "-d", "overlay", "--attachable", "attachable")
-    lab.docker("run", "-d", "--name", "restarting", "--restart", "always", "--network", "local", "--ip", "10.45.0.9",
-               "--network-alias", "alias", "-p", "8071:80", "-v", "named:/named", "-v", "/anonymous", "-m", "64m",
-               "-e", "A=b", "-l", "of=before", "pause:1")
-    lab.docker("run", "-d", "--name", "stopped", "--restart", "unless-stopped", "--network", "attachable", "pause:1")
-    lab.docker("create", "--name", "created", "--volumes-from", "restarting:ro", "pause:1")
-    for name, path in STANDALONE_FILES:
-        with open(f"/proc/{lab.api('GET', f'/containers/{name}/json')['State']['Pid']}/root{path}", "w") as f:
-            f.write("written before")
-    lab.docker("stop", "stopped")
-
-
 def running_job_tasks(lab, name):
     return [t for t in lab.tasks(name) if t["Status"]["State"] == "running"]  # their desired state is "complete"
 
 
-def fill_settings(lab):
-    """Uses features of the levels 4 to 7: network options, "swarm." labels, service history and a webhook."""
-    def create(name, labels, *options):
-        lab.docker("service", "create", "--detach", "--name", name, *(f"--label=swarm.{x}" for x in labels.split(";")),
-                   *options, "pause:1")
-
-    lab.docker("network", "create", "-d", "overlay", "--ipv6", "--subnet", "10.46.0.0/24", "--subnet", "fd00:46::/64",
-               "dual")
-    create("scaled", f"autoscale.min=2;autoscale.max=3;autoscale.cpu=1;rebalance=true;host-ip={lab.ip(1)}",
-           "--network", "dual", "--publish", "8072:80")
-    lab.wait_running("scaled", 2)
-
-    create("suspended", "depends-on=steady;affinity=steady;shm-size=8m;devices=/dev/zero:/dev/extra")
-    lab.wait_running("suspended", 1)
-    lab.api("POST", "/services/suspended/stop")
-    wait_for("its task has stopped", lambda: lab.tasks("suspended")[0]["Status"]["State"] == "shutdown")
-
-    create("revised", "update.deadline=1h;restart.max-delay=1m;placement.strategy=pack;anti-affinity=keyed;"
-           "lost-volume=wait;drain-volume=move", "--replicas", "0", "--env", "VERSION=1",
-           "--mount", "source=other,target=/other,volume-subpath=part")
-    for version in (2, 3):
-        lab.docker("service", "update", "--detach", "--env-add", f"VERSION={version}", "revised")
-
-    create("yearly", "cron=* * * * * *;cron.timezone=Europe/Berlin;cron.history=9", "--mode", "replicated-job")
-    pid = lab.container_pid(wait_for("a run", lambda: running_job_tasks(lab, "yearly"))[0], 1)
-    in_six_months = f"30 4 1 {(time.gmtime().tm_mon + 5) % 12 + 1} *"
-    lab.update("yearly", lambda spec: spec["Labels"].update({"swarm.cron": in_six_months}))
-    os.kill(pid, signal.SIGTERM)
-    wait_for("the run has ended", lambda: all("EndedAt" in run for run in lab.service("yearly")["CronStatus"]["Runs"]
-                                              if "StartedAt" in run))
-
-    lab.api("POST", "/alerts/create", {"Name": "phone", "Type": "ntfy", "Token": "the-token",
-                                       "URL": f"http://{lab.ip(250)}:{WEBHOOK_PORT}/topic"})
-
-
-def write_files(lab, service, *paths, replicas=1):
-    """Writes a different text to each file in each task. Returns rows of the service, node, path and text."""
-    lab.wait_running(service, replicas)
-    rows = [(service, node, path, f"{path} of {service} on node{node}")
-            for node in by_node(lab, service) for path in paths]
-    assert len(rows) == replicas * len(paths), "the tasks share a node"
-    for _, node, path, text in rows:
-        pathlib.Path(inside(by_node(lab, service)[node], path)).write_text(text)
-    return rows
-
-
-def create(lab, name, *options, image="pause:1"):
-    swarm(lab, "service", "create", *QUICK, "--name", name, *options, image)
-
-
-@contextlib.contextmanager
-def only_on(lab, node):
-    """Places new tasks without a constraint, so that later only their data keeps them on that node."""
-    swarm(lab, "node", "update", "--availability", "pause", f"node{3 - node}")
-    yield
-    swarm(lab, "node", "update", "--availability", "active", f"node{3 - node}")
-
-
-def wait_reported(lab, node, volume):
-    node_id = lab.api("GET", "/info", node=node)["Swarm"]["NodeID"]
-    wait_for(f"the report of {volume}", lambda: any(
-        c["NodeID"] == node_id and not c.get("NoData") for c in lab.api("GET", f"/nodes/volumes/copies?name={volume}")),
-        120)
-
-
-def fill_volumes(lab):
-    """The kinds of volumes that need no feature level, on both nodes. Returns the rows of write_files()."""
-    files = []
-    for node in 1, 2:
-        mounts = {"named": f"source=named{node},volume-label=of=before",
-                  "options": f"source=options{node},volume-opt=type=none,volume-opt=o=bind,"
-                             f"volume-opt=device={HOST_FOLDER}/device{node}",
-                  "bind": f"type=bind,source={HOST_FOLDER}/folder{node}"}
-        for name in "device", "folder":
-            (data_folder(lab) / f"host{node}/{name}{node}").mkdir()
-        with only_on(lab, node):
-            for kind, mount in mounts.items():
-                pinned = [] if kind == "named" else [f"--constraint=node.hostname==node{node}"]
-                create(lab, f"{kind}{node}", "--mount", mount + ",target=/data", *pinned)
-                files += write_files(lab, f"{kind}{node}", "/data/file")
-            create(lab, f"anonymous{node}", "--mount", "target=/unnamed", "--mount", "type=tmpfs,target=/tmpfs",
-                   "--mount", f"source=memory{node},target=/memory,volume-opt=type=tmpfs,volume-opt=device=tmpfs",
-                   image="with-volume:1")
-            files += write_files(lab, f"anonymous{node}", "/unnamed/file", "/declared/file")
-        (snapshots.make_volume(lab, node, "unused", Labels={"of": "before"}) / "file").write_text(f"node{node}")
-    create(lab, "slots", "--replicas", "2", "--mount", "source=slot-{{.Task.Slot}},target=/data")
-    create(lab, "everywhere", "--mode", "global", "--mount", "source=everywhere,target=/data")
-    for name in "slots", "everywhere":
-        files += write_files(lab, name, "/data/file", replicas=2)
-    with only_on(lab, 2):
-        create(lab, "idle", "--mount", "source=idle,target=/data")
-        files += write_files(lab, "idle", "/data/file")
-    wait_reported(lab, 2, "idle")
-    swarm(lab, "service", "scale", "--detach", "idle=0")
-    create(lab, "database", "--publish", "5432:5432", image="serve:1")
-    lab.wait_running("database", 1)
-    return files
-
-
-def fill_later_volumes(lab):
-    """A moved volume, a former copy beside the current one, and a plugin's volume. Returns as fill_volumes()."""
-    with only_on(lab, 1):
-        create(lab, "moved", "--mount", "source=moved,target=/data")
-        create(lab, "chosen", "--mount", "source=chosen,target=/data")
-        (_, _, path, text), _ = (write_files(lab, name, "/data/file")[0] for name in ("moved", "chosen"))
-    for name in "moved", "chosen":
-        wait_reported(lab, 1, name)
-    swarm(lab, "volume", "move", "moved", "node2")
-    (snapshots.make_volume(lab, 2, "chosen") / "file").write_text("the newer copy")
-    wait_reported(lab, 2, "chosen")
-    swarm(lab, "volume", "use", "node2/chosen")
-    wait_for("the task with the chosen copy", lambda: list(by_node(lab, "chosen")) == [2])
-    create(lab, "plugged", "--mount", "source=plugged,target=/data,volume-driver=mock",
-           "--constraint", "node.hostname==node2")
-    return [("moved", 2, path, text), ("chosen", 2, path, "the newer copy"), *write_files(lab, "plugged", "/data/file")]
-
-
-def project(lab, full):
-    """Writes the directory of the Compose project."""
-    folder = data_folder(lab) / "project"
-    project_folder.commit(folder, {"compose.yaml": FULL_COMPOSE if full else COMPOSE, **PROJECT})
-    project_folder.write(folder, {"password": "p@ssword\n"})
-    return folder
-
-
-def fill_project(lab, full):
-    folder = project(lab, full)
-    with only_on(lab, 2):
-        swarm(lab, "deploy", "shop", cwd=folder)
-    shutil.rmtree(folder / ".git")
-    files = write_files(lab, "shop_db", "/rows/file", "/unnamed/file")
-    return files + (write_files(lab, "shop_web", "/uploads/file") if full else [])
-
-
-def fill_availability(lab):
-    """Uses features of the levels 8 to 10. The replicated volume has no copies, because a lab has no DRBD."""
-    labels = ("exclusive=true", "lost-volume=5m", "route=shop.test")
-    swarm(lab, "https", "enable")
-    lab.docker("service", "create", "--detach", "--name", "routed", *(f"--label=swarm.{x}" for x in labels), "pause:1")
-    lab.wait_running("routed", 1)
-    swarm(lab, "secret", "create", "logins", "-", stdin=f"\ufeff{LOGIN}\r\n".encode("utf-16-be"))
-    create(lab, "guarded", "--label", "swarm.route=guarded.test,port=5432,auth=logins", image="serve:1")
-    lab.wait_running("guarded", 1)
-    lab.wait_running("swarm-proxy", 1)
-    swarm(lab, "address", "add", FLOATING_ADDRESS)
-    swarm(lab, "volume", "create", "-d", "replicated", "-o", "size=32M", "mirrored")
-
-
 def repository(lab):
     return data_folder(lab) / "1/test-repository"
-
-
-def fill_repository(lab):
-    with snapshots.RestServer(lab, snapshots.quick_repository(repository(lab))) as server:
-        (data_folder(lab) / "recovery.key").write_text(snapshots.schedule(lab, server.url, "--keep", "3"))
-        snapshots.create(lab)
 
 
 # ---- what the API shows ----
@@ -366,6 +105,10 @@ def seen_records(lab):
     return {"alerts": [{k: hook[k] for k in ("Name", "Type", "CreatedAt")} for hook in lab.api("GET", "/alerts")],
             "history": lab.api("GET", "/services/revised/history"),
             "audit": [line for line in lab.api("GET", "/audit?tail=1000") if line.get("Path") == "/services/create"]}
+
+
+def seen_stacks(lab):
+    return lab.api("GET", "/stacks")
 
 
 def seen_standalone(lab):
@@ -449,14 +192,47 @@ def check_project_files(lab, full):
         assert "URL=db://:p@ssword@db" in read(web, "/proc/1/environ").split("\0")
 
 
+def check_wiki_files(lab, version):
+    app, = lab.wait_running("wiki_app", 1)
+    paths = "/site/version", "/plugins/version", "/run/secrets/password", "/pages/imported", "/pages/file"
+    assert [read(app, path) for path in paths] == \
+        [version, version, f"password {version}", "imported before", "/pages/file of wiki_app on node1"]
+    assert read(app, "/site/large") == LARGE_FILE + version
+
+
+def check_history(lab, then):
+    def history(stacks):
+        return [{k: stack.get(k) for k in ("Name", "Revision", "GoodRevision", "Revisions", "Inputs", "DataFrom")}
+                for stack in stacks]
+
+    assert missing(history(then["stacks"]), history(seen_stacks(lab))) == []
+
+
+def check_wiki_rollback(lab):
+    """No service has the files, the secret or the further service of that revision."""
+    check_wiki_files(lab, "one")
+    swarm(lab, "rollback", "--to", "2", "wiki")
+    check_wiki_files(lab, "two")
+    assert len(lab.running("wiki_search")) == 1
+
+
 def basic_auth(login):
     return {"Authorization": "Basic " + base64.b64encode(login.encode()).decode()}
 
 
 def check_port_stays_open(lab, nodes):
-    """A database's port without an address would now be published on the loopback address only."""
+    """A database's port without an address would now be published on the loopback address only. Since 2.0, the
+    archives have a label that opens it."""
     for node in range(1, nodes + 1):
         wait_for(f"the port on node{node}", lambda: lab.get(node, 5432, seconds=1) == "served")
+
+
+def check_default_ports(lab):
+    """2.0 has closed a database's port by default, and has left the second port of a broker open."""
+    wait_for("the broker's second port", lambda: lab.get(1, 15672, seconds=1) == "served")
+    wait_for("the port on loopback", lambda: lab.run("exec", 1, "--", "curl", "-sm", "1", "--noproxy", "*",
+                                                     "http://127.0.0.1:5433", check=False) == "served")
+    assert lab.get(1, 5433, seconds=1) is None
 
 
 def check_route_with_utf16_secret(lab):
@@ -497,6 +273,7 @@ def without_expected_changes(name, then):
     then.get("swarm", {}).pop("InitialDrainVolume", None)  # it said "move", which is the default of every cluster
     for volume in sum((then.get("volumes", {}).get(node, []) for node in ("node1", "node2")), []):
         del volume["CreatedAt"]  # it can be the birth time of a directory, which tar does not keep
+        volume.get("Status", {}).pop("Unavailable", None)  # it describes the present nodes
     if name == f"state-{FOURTH}":  # its proxy gets a variable, so that the tasks are replaced
         proxy, = (s["Spec"] for s in then["services"] if s["Spec"]["Name"] == "swarm-proxy")
         del proxy["TaskTemplate"]["ContainerSpec"]["Env"]
@@ -520,59 +297,3 @@ def unpack(lab, name, below="."):
         if rewritten != data:
             path.write_bytes(rewritten)
     return without_expected_changes(name, json.loads((folder / "seen.json").read_text()))
-
-
-def fill_cluster(lab, full):
-    """Returns the contents of seen.json. Unless "full", it uses nothing that raises the feature level of 1.9."""
-    fill_images(lab)
-    swarm(lab, "init", "--advertise-addr", lab.ip(1))
-    fill(lab)
-    fill_standalone(lab)
-    if full:
-        fill_settings(lab)
-    swarm(lab, "join", "--token", lab.api("GET", "/swarm")["JoinTokens"]["Worker"], lab.ip(1), node=2)
-    files = fill_volumes(lab) + fill_project(lab, full) + (fill_later_volumes(lab) if full else [])
-    if full:
-        fill_availability(lab)
-    time.sleep(70)  # nodes report periodically which of their volumes have data
-    more = {}
-    if full:
-        fill_repository(lab)
-        more = {"availability": seen_availability(lab), "records": seen_records(lab)}
-    swarm(lab, "backup", "--save-key", data_folder(lab) / "backup.key", data_folder(lab) / "backup")
-    return {"now": int(time.time()), "lab": lab.name, **seen(lab, WITH_PROXY), "standalone": seen_standalone(lab),
-            "files": files, "volumes": seen_volumes(lab), **more}
-
-
-def write_cluster(programs, archive, full):
-    lab = new_lab()
-    lab.env["SWARM_BIN"], cli.SWARM = programs, programs + "/swarm"
-    try:
-        lab.up(2, join=False)
-        for node in 1, 2:
-            mount_host_folder(lab, node)
-        with plugin(lab):
-            (data_folder(lab) / "seen.json").write_text(json.dumps(fill_cluster(lab, full)))
-        for node, program in (1, "swarm-manager"), (1, "swarmd"), (2, "swarmd"):
-            lab.run("kill", node, program, "STOP")  # so that none reacts to the end of another
-        for node in 1, 2:
-            lab.run("kill", node, "all")
-        os.unlink(data_folder(lab) / "1/manager/raft/reserve")
-        subprocess.run([*TAR, "-C", data_folder(lab), "--warning=no-file-ignored", "-I", "xz -9e", "-cf", archive, "."],
-                       check=True, timeout=120)
-    finally:
-        lab.down()
-
-
-def main(commit, folder):
-    programs = own_folder("earlier")
-    try:
-        built = earlier.build(commit, programs)
-        for kind in "basic", "full":
-            write_cluster(built, f"{folder}/cluster-{commit}-{kind}.tar.xz", kind == "full")
-    finally:
-        shutil.rmtree(programs)
-
-
-if __name__ == "__main__":
-    main(*sys.argv[1:])

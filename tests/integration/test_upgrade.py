@@ -49,7 +49,7 @@ def check_push_is_valid(lab, name):
 
 
 def check_settings_take_effect(lab):
-    """Uses the objects of frozen.fill_settings()."""
+    """Uses the objects of freezing.fill_settings()."""
     with serve(lab, frozen.WEBHOOK_PORT) as server:
         lab.api("POST", "/alerts/phone/test")
     assert {(r.path, r.headers["Authorization"]) for r in server.requests} == {("/topic", "Bearer the-token")}
@@ -116,9 +116,10 @@ def stopped_cluster(name):
 
 
 def missing_volumes(lab, then):
-    """Leaves out the anonymous volumes, because those of tasks get the name of their slot."""
+    """Leaves out the anonymous volumes, because those of tasks get the name of their slot, and "unmounted", which was
+    put back after the nodes had stopped."""
     def named(seen):
-        return {where: [v for v in volumes if not re.fullmatch(r"[0-9a-f]{64}|anonymous\d\..*", v["Name"])]
+        return {where: [v for v in volumes if not re.fullmatch(r"[0-9a-f]{64}|anonymous\d\..*|unmounted", v["Name"])]
                 for where, volumes in seen.items()}
 
     return frozen.missing(named(then["volumes"]), named(frozen.seen_volumes(lab)))
@@ -163,12 +164,64 @@ def check_project(lab, then):
     frozen.wait_files(lab, [row for row in then["files"] if row[0].startswith("shop_")])
 
 
+def merge_nodes(lab, former, present):
+    """The user removes the former node, and gives the present one the label that it lacks."""
+    node = wait_for("the manager", lambda: lab.api("GET", f"/nodes/{former}"))
+    assert (node["Status"]["State"], node["Spec"]["Labels"]) == ("down", {"disk": "ssd", "rack": "old"})
+    swarm(lab, "node", "rm", former)
+    swarm(lab, "node", "update", "--label-add", "disk=ssd", present)
+
+
+def check_machine_that_joined_twice(lab, then):
+    """node2 ends up with one node, which has the labels and the homes of both. then["nodes"] is changed to that."""
+    former, present = then["rejoined"]["former"], then["rejoined"]["present"]
+    merge_nodes(lab, former, present)
+    frozen.wait_migrated(lab)
+    then["nodes"] = [node for node in then["nodes"] if node["ID"] != former]
+    assert {node["ID"] for node in lab.nodes()} == {node["ID"] for node in then["nodes"]}
+    assert lab.api("GET", f"/nodes/{present}")["Spec"]["Labels"] == {"disk": "ssd", "rack": "new"}
+    for name in "labelled", "unmounted":
+        wait_for(f"the home of {name}", lambda: [(present, "current")] == [
+            (copy["NodeID"], copy["State"]) for copy in lab.api("GET", f"/nodes/volumes/copies?name={name}")], 60)
+
+
+def check_other_copies(lab):
+    """The volumes of freezing.fill_left_volumes(), and the two whose services had no task since node2 joined again."""
+    swarm(lab, "service", "scale", "--detach", "unmounted=1")
+    frozen.wait_files(lab, [(name, 2, "/data/file", f"/data/file of {name} on node2")
+                            for name in ("labelled", "unmounted")])
+    for name in "diverged", "disposable", "orphaned":
+        folder = lab.api("GET", f"/volumes/{name}", node=2)["Mountpoint"]
+        assert pathlib.Path(folder, "file").read_text() == f"/data/file of {name} on node2"
+    assert {copy["Hostname"]: copy["State"] for copy in lab.api("GET", "/nodes/volumes/copies?name=diverged")} == \
+        {"node1": "current", "node2": "diverged"}
+
+
+def check_stacks(lab):
+    """Uses the stacks of freezing.fill_stacks()."""
+    generated = frozen.read(lab.running("wiki_app")[0], "/run/secrets/session")
+    assert lab.running("staging_app") == []
+    swarm(lab, "stack", "start", "staging")
+    copy, = lab.wait_running("staging_app", 1)
+    assert frozen.read(copy, "/pages/file") == "/pages/file of wiki_app on node1"
+    assert frozen.read(copy, "/run/secrets/session") == generated != ""
+    frozen.check_wiki_rollback(lab)
+
+
 def check_cluster(lab, then):
+    if "rejoined" in then:
+        check_machine_that_joined_twice(lab, then)
     frozen.wait_migrated(lab)
     check_objects(lab, then)
     frozen.check_port_stays_open(lab, 2)
+    if "stacks" in then:
+        assert frozen.missing(then["stacks"], frozen.seen_stacks(lab)) == []
     check_volumes(lab, then)
     check_project(lab, then)
+    if "stacks" in then:
+        check_stacks(lab)
+        check_other_copies(lab)
+        frozen.check_default_ports(lab)
     if "availability" in then:
         former_copy = lab.api("GET", "/volumes/chosen")["Mountpoint"]
         assert pathlib.Path(former_copy, "file").read_text() == "/data/file of chosen on node1"
@@ -217,19 +270,28 @@ def test_old_cluster_opens_after_its_first_starts_were_killed(name):
         check_cluster(lab, then)
 
 
-# ---- a replicated volume ----
+# ---- replicated volumes ----
+
+REPLICATED_FILES = {  # a command that reads the volume, and its lines
+    "mirrored": ("cat link; echo; stat -c '%u:%g %a' folder; cat folder/numbers",
+                 ["written before", "70:71 750", *map(str, range(1, 20001))]),
+    "shop_rows": ("cat file", ["row"]),
+    "shop.site": ("cat files/index.html files/cache", ["two", "cached"]),
+}
+
 
 def digests(folder):
     return [hashlib.sha256((folder / name).read_bytes()).digest() for name in ("data.img", "meta.img")]
 
 
-def check_image_files(image, folder):
+def check_image_files(name, image, folder):
     """Follows "Mounting a copy without swarm" in the manual."""
+    command, lines = REPLICATED_FILES[name]
     script = f"""cp {image} {folder}/copy.img; mkdir -p {folder}/mnt; mount -o loop,nodev {folder}/copy.img {folder}/mnt
-        cd {folder}/mnt/_data; cat link; echo; stat -c '%u:%g %a' folder; cat folder/numbers"""
+        cd {folder}/mnt/_data; {command}"""
     out = subprocess.run(["unshare", "--mount", "sh", "-ec", script], check=True, timeout=60, text=True,
                          stdout=subprocess.PIPE).stdout
-    assert out.splitlines() == ["written before", "70:71 750", *map(str, range(1, 20001))]
+    assert out.splitlines() == lines
 
 
 @pytest.mark.parametrize("name", frozen.REPLICATED)
@@ -237,18 +299,22 @@ def test_old_replicated_volume_keeps_its_copies_on_nodes_without_drbd(name, tmp_
     """The case replicated_frozen of tests/machine opens the same archive with DRBD."""
     with frozen.stopped_lab(3) as lab:
         then = frozen.unpack(lab, name)
-        volume = then["volume"]
-        copies = [frozen.data_folder(lab) / f"{node}/replicated/{volume['ID']}" for node in (2, 3)]
+        volumes = [then["volume"], *then.get("project_volumes", [])]
+        copies = {frozen.data_folder(lab) / f"{node}/replicated/{volume['ID']}": volume["Name"]
+                  for node in (2, 3) for volume in volumes}
         before = [digests(copy) for copy in copies]
         for node, address in zip((2, 3), then["addresses"]):
             ip(lab, node, "address", "add", address + "/24", "dev", "eth0")
         for node in 1, 2, 3:
             frozen.start(lab, node, then)
         frozen.wait_migrated(lab)
-        now = lab.api("GET", "/replicated-volumes/mirrored")
-        assert (now["ID"], now["Size"]) == (volume["ID"], 16 << 20)
-        assert now["Primary"]["NodeID"] in {volume[role]["NodeID"] for role in ("Primary", "Standby")}
+        for volume in volumes:
+            now = lab.api("GET", f"/replicated-volumes/{volume['Name']}")
+            assert (now["ID"], now["Size"]) == (volume["ID"], volume["Size"])
+            assert now["Primary"]["NodeID"] in {volume[role]["NodeID"] for role in ("Primary", "Standby")}
+        if "stack" in then:
+            assert frozen.missing(then["stack"], lab.api("GET", "/stacks/shop")) == []
         assert [digests(copy) for copy in copies] == before
-        for copy in copies:
-            assert (copy / "name").read_text() == "mirrored\n"
-            check_image_files(copy / "data.img", tmp_path)
+        for copy, volume_name in copies.items():
+            assert (copy / "name").read_text() == volume_name + "\n"
+            check_image_files(volume_name, copy / "data.img", tmp_path)

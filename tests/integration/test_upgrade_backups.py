@@ -54,16 +54,19 @@ def test_old_backup_file_is_restored(name):
         frozen.check_secret_and_config(lab)
         if name in frozen.CLUSTERS:
             frozen.check_port_stays_open(lab, 1)
-        if name.endswith("-full"):
+        if name in frozen.FULL_CLUSTERS:
             frozen.check_route_with_utf16_secret(lab)
+        if "stacks" in then:
+            frozen.check_history(lab, then)
 
 
-@pytest.mark.parametrize("name", [f"state-{frozen.FOURTH}", f"state-{frozen.FIFTH}",
-                                  *(name for name in frozen.CLUSTERS if name.endswith("-full"))])
+@pytest.mark.parametrize("name", [f"state-{frozen.FOURTH}", f"state-{frozen.FIFTH}", *frozen.FULL_CLUSTERS])
 def test_old_repository_is_restored(name):
     count = 2 if name in frozen.CLUSTERS else 1
     with empty_nodes(name, count) as (lab, then), snapshots.RestServer(lab, lab.former / "1/test-repository"):
         restore = ("snapshot", "restore", "--key-file", lab.former / "recovery.key", "--advertise-addr", lab.ip(1))
+        if "rejoined" in then:  # it has a diverged copy, so the backup must be named
+            restore += ("--at", *then["availability"]["backups"])
         with ThreadPoolExecutor() as pool:
             restoring = pool.submit(swarm, lab, *restore, "--nodes", count)
             if count == 2:
@@ -81,3 +84,7 @@ def test_old_repository_is_restored(name):
             frozen.check_project_files(lab, True)
             frozen.check_port_stays_open(lab, 2)
             frozen.check_route_with_utf16_secret(lab)
+        if "stacks" in then:
+            frozen.check_default_ports(lab)
+            frozen.check_history(lab, then)
+            frozen.check_wiki_rollback(lab)
