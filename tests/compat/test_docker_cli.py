@@ -188,6 +188,17 @@ def test_a_job_runs_to_its_end(lab):
     lab.docker("service", "rm", "job")
 
 
+def test_ingress_network_lists_the_tasks_of_the_node_and_its_peers(lab):
+    lab.create("meshed", ports=[(8124, 80)], Placement={"Constraints": ["node.hostname==node1"]})
+    task, = lab.wait_running("meshed", 1)
+    ingress, = json.loads(lab.docker("network", "inspect", "ingress").stdout)
+    member = ingress["Containers"][task["Status"]["ContainerStatus"]["ContainerID"]]
+    assert member["Name"] == f"meshed.1.{task['ID']}"
+    assert [member["IPv4Address"]] == task["NetworksAttachments"][0]["Addresses"]
+    assert lab.ip(1) in [peer["IP"] for peer in ingress["Peers"]]
+    lab.docker("service", "rm", "meshed")
+
+
 @needs_docker_28
 def test_the_containers_of_a_node(lab):
     """What a person looks at on the node itself."""

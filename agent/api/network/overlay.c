@@ -93,18 +93,29 @@ static void add_peer(void *peers, const void *entry)
     (void)json_array_append_new(peers, json_pack("{s:s,s:s}", "Name", name, "IP", node->data_addr));
 }
 
-void api_overlay_add_members(const struct agent_api *a, json_t *network)
+struct inspected {
+    const struct agent_api *a;
+    json_t *network;
+};
+
+static void add_members_if_inspected(void *arg, const Swarm__V1__NetworkTable *t)
 {
-    const char *id = docker_json_text(network, "Id");
-    struct members m = { .n = a, .t = net_table_find(a->net, id) };
+    const struct inspected *i = arg;
+    struct members m = { .n = i->a, .t = t };
     json_t *peers;
 
-    if (m.t == NULL || strcmp(m.t->id, id) != 0)
-        return; /* no task on it here */
+    if (strcmp(t->id, docker_json_text(i->network, "Id")) != 0)
+        return;
     m.out = json_object();
-    container_view_each(a, add_member, &m);
-    (void)json_object_set_new(network, "Containers", m.out);
+    container_view_each(i->a, add_member, &m);
+    (void)json_object_set_new(i->network, "Containers", m.out);
     peers = json_array();
-    net_table_nodes(a->net, m.t->key, add_peer, peers);
-    (void)json_object_set_new(network, "Peers", peers);
+    net_table_nodes(i->a->net, t->key, add_peer, peers);
+    (void)json_object_set_new(i->network, "Peers", peers);
+}
+
+void api_overlay_add_members(const struct agent_api *a, json_t *network)
+{
+    /* net_table_find() would skip the ingress network. A network without a task here has no table. */
+    net_tables(a->net, add_members_if_inspected, &(struct inspected){ a, network });
 }
