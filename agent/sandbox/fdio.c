@@ -12,6 +12,7 @@
 #include "common/base/buf.h"
 #include "common/base/list.h"
 #include "common/base/macro.h"
+#include "common/base/uninitialized.h"
 #include "common/io/unixsock.h"
 
 #define FDIO_CHUNK 32768
@@ -260,7 +261,7 @@ int fdio_fd(const struct fdio *io)
 
 static void read_some(struct fdio *io)
 {
-    uint8_t chunk[FDIO_CHUNK];
+    SW_UNINITIALIZED uint8_t chunk[FDIO_CHUNK];
     ssize_t n = read(io->fd, chunk, sizeof(chunk));
 
     if (n > 0 && io->events.data != NULL)

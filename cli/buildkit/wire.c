@@ -5,6 +5,7 @@
 #include <uv.h>
 
 #include "cli/client/hijack.h"
+#include "common/base/uninitialized.h"
 
 struct wire {
     uv_poll_t poll;
@@ -79,7 +80,7 @@ static bool read_upgrade(struct wire *w)
 static void on_ready(uv_poll_t *handle, int status, int events)
 {
     struct wire *w = handle->data;
-    char block[65536];
+    SW_UNINITIALIZED char block[65536];
     ssize_t n;
 
     (void)events;

@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/uninitialized.h"
 #include "common/grpc/priv.h"
 #include "common/log/log.h"
 
@@ -74,7 +75,7 @@ static void put_out(struct grpc *g, const uint8_t *p, size_t len)
 
 static void flush(struct grpc *g)
 {
-    uint8_t block[BLOCK];
+    SW_UNINITIALIZED uint8_t block[BLOCK];
     size_t len = 0;
 
     while (!g->broken && !g->congested) {

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/uninitialized.h"
 #include "common/base/user_ns.h"
 #include "proto/pb.h"
 
@@ -111,7 +112,7 @@ static int add_xattr(int fd, const char *name, Swarm__V1__CopyEntry *m)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__CopyXattr *x = pb_new(&swarm__v1__copy_xattr__descriptor);
     char path[COPY_FD_PATH_MAX];
-    char value[XATTR_SIZE_MAX];
+    SW_UNINITIALIZED char value[XATTR_SIZE_MAX];
     ssize_t n = getxattr(copy_fd_path(fd, path), name, value, sizeof(value));
 
     if (n < 0)
@@ -132,7 +133,7 @@ static int by_name(const void *a, const void *b)
 
 static int read_xattrs(const struct copy_inode *i, Swarm__V1__CopyEntry *m, struct sw_err *err)
 {
-    char names[XATTR_LIST_MAX];
+    SW_UNINITIALIZED char names[XATTR_LIST_MAX];
     ssize_t len = list_xattrs(i->fd, i->st.st_mode, names);
     int r = len < 0 ? (int)len : 0;
 
@@ -150,7 +151,7 @@ static int read_xattrs(const struct copy_inode *i, Swarm__V1__CopyEntry *m, stru
 /* Even a new file can have attributes to remove: it inherits the default ACL of its directory. */
 static int replace_xattrs(int fd, const Swarm__V1__CopyEntry *m, struct sw_err *err)
 {
-    char names[XATTR_LIST_MAX];
+    SW_UNINITIALIZED char names[XATTR_LIST_MAX];
     char path[COPY_FD_PATH_MAX];
     ssize_t len = list_xattrs(fd, m->mode, names);
 

@@ -7,6 +7,7 @@
 
 #include "common/base/ip.h"
 #include "common/base/macro.h"
+#include "common/base/uninitialized.h"
 
 #define TYPE_A    1u
 #define TYPE_PTR  12u
@@ -228,7 +229,7 @@ static uint64_t next_random(uint64_t *x)
 static void answer_addrs(struct reply *r, uint16_t type, const struct dns_record *rec,
                          const struct dns_names *names, uint64_t random)
 {
-    uint32_t addrs[ADDRS_MAX];
+    SW_UNINITIALIZED uint32_t addrs[ADDRS_MAX];
     size_t n = SW_MIN(rec->n, (size_t)ADDRS_MAX);
     uint64_t x = random | 1;
     size_t from = rec->n > n ? (size_t)(next_random(&x) % rec->n) : 0;
