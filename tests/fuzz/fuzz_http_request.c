@@ -66,10 +66,10 @@ static void handle(struct http_request *req, void *arg)
     }
     docker_filters_labels(f, "label", lookup, NULL);
     docker_filters_prefix(f, "id", "abc");
-    docker_filters_bool(f, "dangling", false, &b, &err);
+    (void)docker_filters_bool(f, "dangling", false, &b, &err);
     http_query_bool(req, "b", false);
     docker_json_str(docker_json_get(body, "Spec"), "Name");
-    docker_json_check(body, "Name", JSON_STRING, "X", &err);
+    (void)docker_json_check(body, "Name", JSON_STRING, "X", &err);
     docker_filters_free(f);
     json_decref(body);
     http_reply_error(req, 404, "no %s", http_arg(req, "name") == NULL ? "" : http_arg(req, "name"));

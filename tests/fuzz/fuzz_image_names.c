@@ -61,7 +61,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     check_ref(text);
     check_path(text);
-    changes_apply(config, &change, 1, &err);
+    (void)changes_apply(config, &change, 1, &err);
     json_decref(config);
     sw_free(text);
     return 0;

@@ -72,11 +72,11 @@ static void setup(struct vtep_tx_sa *sender, struct vtep_rx *rx)
     sa.count = &count;
     sa.control = true;
     target = (struct vtep_peer){ .node = TARGET, .count = &count, .tx = sender, .limit = LIMIT };
-    vtep_net_add(net, 0x0a5a0001, 1);
+    assert(vtep_net_add(net, 0x0a5a0001, 1) == 0);
     table = vtep_table_new(1);
     table->slots[0] = (struct vtep_slot){ .net = net, .vni = VNI, .count = &net_count };
-    vtep_map_add(&table->rx, secret.index, (uintptr_t)&sa);
-    vtep_map_add(&table->peers, TARGET, (uintptr_t)&target);
+    assert(vtep_map_add(&table->rx, secret.index, (uintptr_t)&sa) == 0);
+    assert(vtep_map_add(&table->peers, TARGET, (uintptr_t)&target) == 0);
     vtep_merge_init(&rx->merge, merge);
     rx->merge.emit = on_emit;
     rx->drops = &drops;

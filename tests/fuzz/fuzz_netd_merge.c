@@ -30,7 +30,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (net == NULL) {
         net = vtep_net_new(0x0a5a0000, 24);
         (void)sw_prefix_parse("fd00::/64", &net->subnets.v6);
-        vtep_net_add(net, 0x0a5a0001, 1);
+        assert(vtep_net_add(net, 0x0a5a0001, 1) == 0);
     }
     vtep_merge_init(&m, buf);
     m.emit = on_emit;

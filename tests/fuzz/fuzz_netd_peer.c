@@ -27,9 +27,9 @@ static struct vtep_table *table(struct vtep_rx_sa *sa)
     struct vtep_table *t = vtep_table_new(1);
     struct vtep_net *net = vtep_net_new(0x0a5a0000, 24);
 
-    vtep_net_add(net, 0x0a5a0001, 1);
+    assert(vtep_net_add(net, 0x0a5a0001, 1) == 0);
     t->slots[0] = (struct vtep_slot){ .net = net, .vni = VNI, .mtu = 1418, .count = &count };
-    vtep_map_add(&t->rx, sa->secret.index, (uintptr_t)sa);
+    assert(vtep_map_add(&t->rx, sa->secret.index, (uintptr_t)sa) == 0);
     return t;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Anybody sends any datagram to the data port. First byte: size of the packets GRO put together. */
 // uses: agent_netd_packet
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -33,7 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         t = vtep_table_new(0);
         vtep_rx_sa_init(&sa, sw_aead_best(SW_AEAD_CHACHA20_POLY1305, sw_aead_suites()), &secret);
         sa.count = &count;
-        vtep_map_add(&t->rx, sa.secret.index, (uintptr_t)&sa);
+        assert(vtep_map_add(&t->rx, sa.secret.index, (uintptr_t)&sa) == 0);
         vtep_merge_init(&rx.merge, buf);
         rx.merge.emit = on_emit;
         rx.drops = &drops;

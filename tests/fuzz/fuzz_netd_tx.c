@@ -94,11 +94,11 @@ static struct vtep_table *make_table(void)
                         &secret);
         vtep_rx_sa_init(&peers[i].rx, sw_aead_best(SW_AEAD_CHACHA20_POLY1305, sw_aead_suites()),
                         &secret);
-        vtep_net_add(net, 0x0a5a0001 + i, i + 1);
+        assert(vtep_net_add(net, 0x0a5a0001 + i, i + 1) == 0);
         targets[i].node = i + 1;
         targets[i].tx = &peers[i].tx;
         targets[i].count = &peers[i].count;
-        vtep_map_add(&t->peers, i + 1, (uintptr_t)&targets[i]);
+        assert(vtep_map_add(&t->peers, i + 1, (uintptr_t)&targets[i]) == 0);
     }
     for (uint32_t i = 0; i < NETS; i++)
         t->slots[i] = (struct vtep_slot){

@@ -324,8 +324,9 @@ static void start_manager_with(struct fixture *f, const struct http_route *table
 
     snprintf(f->manager, sizeof(f->manager), "%s/manager.sock", f->dir);
     assert_int_equal(http_router_new(&f->manager_router, &opt, &f->err), 0);
-    http_router_add(f->manager_router, table, n, NULL, &f->err);
-    http_server_new(&f->manager_server, &f->loop, f->manager_router, NULL, &f->err);
+    assert_int_equal(http_router_add(f->manager_router, table, n, NULL, &f->err), 0);
+    assert_int_equal(
+        http_server_new(&f->manager_server, &f->loop, f->manager_router, NULL, &f->err), 0);
     assert_int_equal(
         http_server_listen_unix(f->manager_server, f->manager, 0600, (gid_t)-1, &f->err), 0);
 }
@@ -372,7 +373,7 @@ static int teardown(void **state)
     agent_api_fini(&f->api);
     sw_buf_fini(&f->body);
     assert_int_equal(uv_loop_close(&f->loop), 0);
-    disk_remove_tree(f->dir, &err);
+    (void)disk_remove_tree(f->dir, &err);
     test_free(f);
     return 0;
 }

@@ -55,7 +55,7 @@ int fixture_teardown(void **state)
 
     close_store(f);
     assert_int_equal(uv_loop_close(&f->loop), 0);
-    disk_remove_tree(f->dir, &err);
+    (void)disk_remove_tree(f->dir, &err);
     test_free(f);
     return 0;
 }

@@ -137,7 +137,7 @@ static void changes_that_cannot_be_written_are_all_undone(void **state)
     assert_int_equal(load(f, web_archive(PLAIN)), 0);
     uv_run(&f->loop, UV_RUN_DEFAULT);
     set_index_writable(f, false);
-    image_ref_parse(&ref, "new:1", &f->err);
+    assert_int_equal(image_ref_parse(&ref, "new:1", &f->err), 0);
     assert_int_equal(image_tag(f->store, "web:1", &ref, count_refusal, &refusals, &f->err), 0);
     /* This one waits for the next write. */
     image_prune(f->store, true, NULL, NULL, &removed, count_refusal, &refusals);
@@ -161,8 +161,8 @@ static void several_tags_are_applied_all_or_none(void **state)
     assert_int_equal(load(f, web_archive(PLAIN)), 0);
     uv_run(&f->loop, UV_RUN_DEFAULT);
     strcpy(id, image_at(f->store, 0)->id);
-    image_ref_parse(&refs[0], "new:1", &f->err);
-    image_ref_parse(&refs[1], "sha256:x", &f->err);
+    assert_int_equal(image_ref_parse(&refs[0], "new:1", &f->err), 0);
+    assert_int_equal(image_ref_parse(&refs[1], "sha256:x", &f->err), 0);
     assert_int_equal(image_tag_all(f->store, id, refs, 2, on_done, f, &f->err), SW_E_INVALID);
     assert_false(has_image(f, "new:1"));
 }
@@ -194,11 +194,11 @@ static void names_move_and_go(void **state)
     struct entry e = { 'f', "a", "x", 0, 0 };
 
     assert_int_equal(load(f, web_archive(PLAIN)), 0);
-    image_ref_parse(&ref, "127.0.0.1:5000/x:3", &f->err);
+    assert_int_equal(image_ref_parse(&ref, "127.0.0.1:5000/x:3", &f->err), 0);
     assert_int_equal(image_tag(f->store, "web:1", &ref, on_done, f, &f->err), 0);
     wait_done(f);
     assert_int_equal(image_tag(f->store, "nosuch", &ref, on_done, f, &f->err), SW_E_NOT_FOUND);
-    image_ref_parse(&ref, "sha256:x", &f->err);
+    assert_int_equal(image_ref_parse(&ref, "sha256:x", &f->err), 0);
     assert_int_equal(image_tag(f->store, "web:1", &ref, on_done, f, &f->err), SW_E_INVALID);
     /* By name: only the name while there are others. */
     assert_int_equal(image_remove(f->store, "web:1", false, &removed, on_done, f, &f->err), 0);
@@ -297,7 +297,7 @@ static void import_makes_an_image_of_one_layer(void **state)
     };
     struct image_config *c;
 
-    image_ref_parse(&ref, "imported:1", &f->err);
+    assert_int_equal(image_ref_parse(&ref, "imported:1", &f->err), 0);
     assert_int_equal(image_import(f->store, &f->op, &what, &fixture_cb, f, &f->err), 0);
     feed(f, make_tar(&e, 1, GZIP));
     assert_int_equal(f->err.code, 0);

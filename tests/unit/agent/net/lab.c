@@ -130,7 +130,7 @@ void lab_stop(struct lab *l)
 
         if (n->k != NULL) {
             lab_in(l, i);
-            kern_purge(n->k, true, &err);
+            (void)kern_purge(n->k, true, &err);
             lab_out(l);
             lab_kern_stop(l, i);
         }

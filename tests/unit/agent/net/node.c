@@ -174,7 +174,7 @@ static void do_apply(void)
     Swarm__V1__NetworkTable *t = swarm__v1__network_table__unpack(NULL, self.in.len, self.in.data);
     struct sw_err err = { 0 };
 
-    net_apply_network(self.net, t, &err);
+    (void)net_apply_network(self.net, t, &err);
     swarm__v1__network_table__free_unpacked(t, NULL);
     answer_err(&err);
 }
@@ -186,7 +186,7 @@ static void do_keys(void)
     Swarm__V1__DataPlaneKeysDiff diff = keys_as_diff(k);
     struct sw_err err = { 0 };
 
-    net_apply_keys_diff(self.net, &diff, &err);
+    (void)net_apply_keys_diff(self.net, &diff, &err);
     swarm__v1__data_plane_keys__free_unpacked(k, NULL);
     answer_err(&err);
 }
@@ -195,7 +195,7 @@ static void do_identify(void)
 {
     struct sw_err err = { 0 };
 
-    net_set_identity(self.net, &self.id, &err);
+    (void)net_set_identity(self.net, &self.id, &err);
     answer_err(&err);
 }
 

@@ -474,8 +474,9 @@ static void talk(void (*client)(struct fixture *f, const char *path), enum way w
     uv_loop_init(&f.loop);
     assert_int_equal(http_router_new(&f.router, &opt, &err), 0);
     assert_int_equal(http_router_new(&f.front_router, &opt, &err), 0);
-    http_router_add(f.router, routes, SW_ARRAY_LEN(routes), &f, &err);
-    http_router_add(f.front_router, front_routes, SW_ARRAY_LEN(front_routes), &f, &err);
+    assert_int_equal(http_router_add(f.router, routes, SW_ARRAY_LEN(routes), &f, &err), 0);
+    assert_int_equal(
+        http_router_add(f.front_router, front_routes, SW_ARRAY_LEN(front_routes), &f, &err), 0);
     assert_int_equal(http_server_new(&f.server, &f.loop, f.router, NULL, &err), 0);
     assert_int_equal(http_server_new(&f.front, &f.loop, f.front_router, NULL, &err), 0);
     if (way != LATE)

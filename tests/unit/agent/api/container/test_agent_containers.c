@@ -101,7 +101,7 @@ static int teardown(void **state)
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
     agent_api_fini(&t.api);
     assert_int_equal(uv_loop_close(&t.loop), 0);
-    disk_remove_tree(t.dir, &err);
+    (void)disk_remove_tree(t.dir, &err);
     return 0;
 }
 

@@ -85,7 +85,7 @@ static int teardown(void **state)
     image_store_close(f->b, NULL, NULL);
     uv_run(&f->loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&f->loop), 0);
-    disk_remove_tree(f->dir, &err);
+    (void)disk_remove_tree(f->dir, &err);
     test_free(f);
     return 0;
 }

@@ -40,9 +40,9 @@ static void make_tables(struct path *f)
 {
     for (unsigned i = 0; i < 2; i++) {
         f->net[i] = vtep_net_new(0x0a5a0000, 24);
-        vtep_net_add(f->net[i], ADDR_A, NODE_1);
-        vtep_net_add(f->net[i], ADDR_B, NODE_2);
-        vtep_net_add(f->net[i], 0x0a5a0003, 103);
+        assert_int_equal(vtep_net_add(f->net[i], ADDR_A, NODE_1), 0);
+        assert_int_equal(vtep_net_add(f->net[i], ADDR_B, NODE_2), 0);
+        assert_int_equal(vtep_net_add(f->net[i], 0x0a5a0003, 103), 0);
         f->table[i] = vtep_table_new(2);
         f->table[i]->self = i == 0 ? NODE_1 : NODE_2;
         f->table[i]->slots[1] = (struct vtep_slot){
@@ -53,10 +53,12 @@ static void make_tables(struct path *f)
         };
         f->peer[i].node = i == 0 ? NODE_2 : NODE_1;
         f->peer[i].count = &f->peer_count[i];
-        vtep_map_add(&f->table[i]->peers, f->peer[i].node, (uintptr_t)&f->peer[i]);
+        assert_int_equal(vtep_map_add(&f->table[i]->peers, f->peer[i].node, (uintptr_t)&f->peer[i]),
+                         0);
     }
     f->peer[0].tx = &f->tx_sa;
-    vtep_map_add(&f->table[1]->rx, f->rx_sa.secret.index, (uintptr_t)&f->rx_sa);
+    assert_int_equal(vtep_map_add(&f->table[1]->rx, f->rx_sa.secret.index, (uintptr_t)&f->rx_sa),
+                     0);
 }
 
 int path_setup(void **state)

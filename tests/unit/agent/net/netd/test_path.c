@@ -195,7 +195,7 @@ static void frames_of_a_new_endpoint_wait_for_its_table_entry(void **state)
     assert_int_equal(f->n_frames, 1);
     assert_int_equal(f->ports[0], 2);
 
-    vtep_net_add(f->net[1], ADDR_NEW, NODE_1);
+    assert_int_equal(vtep_net_add(f->net[1], ADDR_NEW, NODE_1), 0);
     vtep_rx_release(&f->rx, f->table[1]);
     assert_int_equal(f->n_frames, 3);
     assert_int_equal(f->ports[1], 1);
@@ -203,7 +203,7 @@ static void frames_of_a_new_endpoint_wait_for_its_table_entry(void **state)
     assert_int_equal(f->last_len, 42 + 1000);
     assert_memory_equal(f->last, path_frame(f), f->last_len);
 
-    vtep_net_add(f->net[1], ADDR_NEW + 1, NODE_1);
+    assert_int_equal(vtep_net_add(f->net[1], ADDR_NEW + 1, NODE_1), 0);
     vtep_rx_release(&f->rx, f->table[1]);
     assert_int_equal(f->n_frames, 4);
     assert_int_equal(f->ports[3], 3);
@@ -232,7 +232,7 @@ static void held_frames_of_a_removed_network_are_dropped(void **state)
     vtep_tx_flush(&f->tx);
     path_deliver(f);
     f->table[1]->slots[1].vni = 9;
-    vtep_net_add(f->net[1], ADDR_NEW, NODE_1);
+    assert_int_equal(vtep_net_add(f->net[1], ADDR_NEW, NODE_1), 0);
     vtep_rx_release(&f->rx, f->table[1]);
     assert_int_equal(f->n_frames, 0);
     assert_int_equal(path_drops(f, 1, VTEP_BAD_NETWORK), 1);

@@ -93,9 +93,9 @@ static void publish(struct fixture *f, unsigned knowledge, struct vtep_net_count
 
     t->self = NODE_1;
     t->slots[0] = (struct vtep_slot){ vtep_net_new(0x0a5a0000, 24), VNI, 1418, network, f->tap };
-    vtep_net_add(t->slots[0].net, ADDR_A, NODE_1);
+    assert_int_equal(vtep_net_add(t->slots[0].net, ADDR_A, NODE_1), 0);
     if (knowledge & HAS_ADDRESS_B)
-        vtep_net_add(t->slots[0].net, ADDR_B, NODE_2);
+        assert_int_equal(vtep_net_add(t->slots[0].net, ADDR_B, NODE_2), 0);
     if (knowledge & HAS_KEYS) {
         assert_int_equal(vtep_map_add(&t->peers, NODE_2, (uintptr_t)peer), 0);
         assert_int_equal(vtep_map_add(&t->rx, f->rx.secret.index, (uintptr_t)&f->rx), 0);

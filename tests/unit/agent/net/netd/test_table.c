@@ -17,9 +17,9 @@ static int setup(void **state)
 {
     struct vtep_net *net = vtep_net_new(0x0a5a0000, 24);
 
-    vtep_net_add(net, ADDR_A, NODE_1);
-    vtep_net_add(net, ADDR_B, NODE_2);
-    vtep_net_add(net, 0x0a5a0009, NODE_1);
+    assert_int_equal(vtep_net_add(net, ADDR_A, NODE_1), 0);
+    assert_int_equal(vtep_net_add(net, ADDR_B, NODE_2), 0);
+    assert_int_equal(vtep_net_add(net, 0x0a5a0009, NODE_1), 0);
     *state = net;
     return 0;
 }
@@ -46,7 +46,7 @@ static void every_address_has_its_owner_and_no_other(void **state)
 
     (void)state;
     for (uint32_t i = 1; i <= 5000; i++)
-        vtep_net_add(big, 0x0a000000 + i * 7, i);
+        assert_int_equal(vtep_net_add(big, 0x0a000000 + i * 7, i), 0);
     for (uint32_t i = 1; i <= 5000; i++) {
         assert_int_equal(vtep_net_owner(big, 0x0a000000 + i * 7), i);
         assert_int_equal(vtep_net_owner(big, 0x0a000000 + i * 7 + 1), 0);
@@ -101,7 +101,7 @@ static void unused_address_of_a_further_subnet_is_rejected(void **state)
     struct vtep_frame p;
 
     sw_subnets_add(&net->subnets, 0x0afff000, 20);
-    vtep_net_add(net, 0x0afff005, NODE_1);
+    assert_int_equal(vtep_net_add(net, 0x0afff005, NODE_1), 0);
     assert_true(vtep_frame_parse(frame, n, &p));
     vtep_put_be32(frame + 26, 0x0afff005);
     assert_true(vtep_source_ok(net, NODE_1, frame, n, &p));
@@ -179,7 +179,7 @@ static void paths_that_share_an_index_are_all_found(void **state)
     memset(sa, 0, sizeof(sa));
     for (uint32_t i = 0; i < 40; i++) {
         sa[i].secret.index = i < 3 ? 5 : 1000 + i;
-        vtep_map_add(&t->rx, sa[i].secret.index, (uintptr_t)&sa[i]);
+        assert_int_equal(vtep_map_add(&t->rx, sa[i].secret.index, (uintptr_t)&sa[i]), 0);
     }
     assert_ptr_equal(vtep_table_rx(t, 5, &it), &sa[2]);
     assert_ptr_equal(vtep_table_rx(t, 5, &it), &sa[1]);
