@@ -272,7 +272,7 @@ static void save_thread(void *arg)
         if (r == 0)
             r = sent(frame_write(s->files_fd, FRAME_DONE, NULL, 0), &s->err);
         sw_close_ptr(&s->files_fd);
-        end_packer(&packer, r, &s->err);
+        (void)end_packer(&packer, r, &s->err); /* the loop reads s->err */
     }
     sw_close_ptr(&s->files_fd);
     child_close(&packer);

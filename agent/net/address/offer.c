@@ -41,7 +41,7 @@ static bool offer_tick(struct offer *o)
 {
     const struct sw_ip ip = o->request.ip;
     struct address_interface other = o->interface;
-    struct sw_err ignored;
+    struct sw_err ignored, err;
     bool offered;
 
     if (!address_probe_receive(o->fd, ip, &o->interface, &other.mac, &offered)) {
@@ -52,7 +52,9 @@ static bool offer_tick(struct offer *o)
     }
     o->ticks = 0;
     o->request.action = ADDRESS_REMOVE;
-    (void)address_interface_apply(&o->request, &o->interface, &ignored);
+    if (address_interface_apply(&o->request, &o->interface, &err) < 0)
+        log_error("cannot remove a floating address that another node has taken addr=%s: %s",
+                  sw_ip_text(ip).s, err.msg);
     log_info("floating address handed over addr=%s to=%s", sw_ip_text(ip).s,
              sw_mac_text(other.mac.b).s);
     return true;
