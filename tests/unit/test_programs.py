@@ -4,6 +4,7 @@
 
   test_programs.py BIN-DIR BUILD-TYPE PROGRAM..."""
 import collections
+import json
 import pathlib
 import platform
 import re
@@ -12,6 +13,7 @@ import sys
 import unittest
 
 BIN, BUILD, PROGRAMS = sys.argv[1], sys.argv[2], sys.argv[3:]
+FOLDERS = ("agent", "cli", "common", "manager", "proto")
 
 
 def readelf(program, *options):
@@ -22,7 +24,7 @@ def readelf(program, *options):
 @unittest.skipIf(BUILD == "Debug", "the compiler checks less without optimization")
 class Hardening(unittest.TestCase):
     """What the compiler flags promise: position independence, read-only relocations, stack protector,
-    stack not executable, checked libc calls, control-flow marks."""
+    stack not executable, checked libc calls, control-flow marks, zeroed local variables."""
 
     def each(self, *options):
         for program in PROGRAMS:
@@ -51,6 +53,17 @@ class Hardening(unittest.TestCase):
     def test_checked_libc_calls(self):
         for program, out in self.each("--syms"):
             self.assertRegex(out, r"__\w+_chk\b")
+
+    def test_every_file_has_the_options_that_leave_no_mark_in_a_program(self):
+        top = pathlib.Path(__file__).resolve().parents[2]
+        entries = [entry for entry in json.loads(pathlib.Path(BIN, "../compile_commands.json").read_text())
+                   if entry["file"].startswith(tuple(f"{top}/{folder}/" for folder in FOLDERS))]
+        self.assertTrue(entries)
+        for entry in entries:  # the last of each option counts
+            self.assertEqual(["-D_FORTIFY_SOURCE=3"], re.findall(r"-[DU]_FORTIFY_SOURCE\S*", entry["command"])[-1:],
+                             entry["file"])
+            self.assertEqual(["zero"], re.findall(r"-ftrivial-auto-var-init=(\S+)", entry["command"])[-1:],
+                             entry["file"])
 
     @unittest.skipUnless(platform.machine() == "x86_64", "marks of x86-64")
     def test_control_flow_marks(self):
@@ -105,7 +118,7 @@ class UnusedFunctions(unittest.TestCase):
     def test_the_product_uses_every_public_function(self):
         top = pathlib.Path(__file__).parents[2]
         declared, uses = set(), collections.Counter()
-        for folder in ("agent", "cli", "common", "manager", "proto"):
+        for folder in FOLDERS:
             for path in (top / folder).rglob("*.[ch]"):
                 code = self.COMMENT_OR_LITERAL.sub("", path.read_text(encoding="utf-8"))
                 signatures = self.SIGNATURE.findall(code)
