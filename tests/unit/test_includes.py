@@ -242,6 +242,15 @@ class Tree(unittest.TestCase):
         self.none([f"{path}: use common/io/run.h or common/io/helper.h" for path in files(*CODE)
                    if path not in allowed and "#include <spawn.h>" in text(path)])
 
+    def test_results_that_report_an_error_are_nodiscard(self):
+        """For the functions in headers. tests/lint finds the other results that are dropped."""
+        declaration = re.compile(r"^((?:\[\[.*?\]\]\s+|__attribute__\(.*?\)\)\s+|static |inline )*)"
+                                 r"(?:int|long|pid_t|ssize_t)\s(\w+)\(([^;{]*)", re.M)
+        self.none([f"{path}: {name}() needs [[nodiscard]]" for path in files(*CODE, ends=(".h",))
+                   if path != "common/base/err.h"  # those only fill in an error
+                   for before, name, parameters in declaration.findall(text(path))
+                   if re.search(r"(?<!const )struct sw_err\s+\*", parameters) and "[[nodiscard]]" not in before])
+
     def test_json_members_have_one_reader(self):
         reader = re.compile(r'\{\n.* (\w+) = (json_string_value\(json_object_get|docker_json_str)\(\w+, [\w"]+\)+;\s+'
                             r'return \1 [!=]= NULL \? (\1 : ""|"" : \1);')
