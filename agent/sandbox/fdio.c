@@ -9,10 +9,10 @@
 #include <uv.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/buf.h"
 #include "common/base/list.h"
 #include "common/base/macro.h"
-#include "common/base/uninitialized.h"
 #include "common/io/unixsock.h"
 
 #define FDIO_CHUNK 32768

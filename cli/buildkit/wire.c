@@ -5,7 +5,7 @@
 #include <uv.h>
 
 #include "cli/client/hijack.h"
-#include "common/base/uninitialized.h"
+#include "common/base/array.h"
 
 struct wire {
     uv_poll_t poll;

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * array.h - growing an array on the heap, with a check that its size does not overflow.
+ * array.h - growing an array on the heap, with a check that its size does not overflow; and large arrays
+ * on the stack.
  *
- * The macros assign to @array, and take the size of an element from its type. @array may be nullptr at
- * first, and is released with sw_free(). New elements are not initialized, and pointers into the array
- * become invalid. The arguments are evaluated more than once.
+ * The macros for growing assign to @array, and take the size of an element from its type. @array may be
+ * nullptr at first, and is released with sw_free(). New elements are not initialized, and pointers into the
+ * array become invalid. The arguments are evaluated more than once.
  *
  *     sw_array_grow(list->v, list->n, 1);
  *     list->v[list->n++] = item;
@@ -40,6 +41,14 @@
 
 #define sw_array_try_reserve(array, n, capacity)                                                   \
     sw_array_reserve_(sw_try_realloc, array, n, capacity)
+
+/** SW_UNINITIALIZED - exempt a local array from -ftrivial-auto-var-init=zero, which clears it each time that
+ * its scope is entered. Use it only for a large one on a hot path, of which nothing reads more than was written:
+ *
+ *     SW_UNINITIALIZED uint8_t chunk[32768];
+ *     ssize_t n = read(fd, chunk, sizeof(chunk));
+ */
+#define SW_UNINITIALIZED __attribute__((uninitialized))
 
 /* The rest is private. */
 

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
-#include "common/base/uninitialized.h"
 #include "common/grpc/priv.h"
 #include "common/log/log.h"
 

@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/base/uninitialized.h"
+#include "common/base/array.h"
 #include "common/base/user_ns.h"
 #include "proto/pb.h"
 

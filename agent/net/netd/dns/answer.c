@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/ip.h"
 #include "common/base/macro.h"
-#include "common/base/uninitialized.h"
 
 #define TYPE_A    1u
 #define TYPE_PTR  12u
