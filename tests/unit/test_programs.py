@@ -113,7 +113,8 @@ class UnusedFunctions(unittest.TestCase):
                  "keymem_used", "problem_reset", "sw_aead_provider", "sw_allocator_set", "sw_rpc_server_port"}
 
     COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'""", re.S)
-    SIGNATURE = re.compile(r"^(?!static|typedef|_Static)(?:\w[\w *]*[ *])?(\w+)\([^;{}]*\)(?:;|\n\{)", re.M)
+    SIGNATURE = re.compile(r"^(?:\[\[nodiscard]] )?(?!static|typedef|_Static)(?:\w[\w *]*[ *])?(\w+)\([^;{}]*\)"
+                           r"(?:;|\n\{)", re.M)
 
     def test_the_product_uses_every_public_function(self):
         top = pathlib.Path(__file__).parents[2]
