@@ -13,11 +13,6 @@ void *cli_alloc(size_t n)
     return sw_calloc(1, n > 0 ? n : 1);
 }
 
-void *cli_grow(void *p, size_t n)
-{
-    return sw_realloc(p, n > 0 ? n : 1);
-}
-
 char *cli_strdup(const char *s)
 {
     return sw_strdup(s != NULL ? s : "");

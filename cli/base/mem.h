@@ -13,8 +13,7 @@
 #include "common/base/buf.h"
 #include "common/base/strs.h"
 
-void *cli_alloc(size_t n); /* zeroed */
-void *cli_grow(void *p, size_t n);
+void *cli_alloc(size_t n);       /* zeroed */
 char *cli_strdup(const char *s); /* NULL becomes "" */
 char *cli_strndup(const char *s, size_t n);
 char *cli_printf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));

@@ -17,6 +17,7 @@
 
 #include "cli/base/mem.h"
 #include "cli/client/os.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
@@ -130,7 +131,7 @@ static bool would_block(ssize_t result)
 static void add_stream(struct mux *m, uint32_t id, int fd)
 {
     (void)os_set_flags(fd, O_NONBLOCK);
-    m->streams = cli_grow(m->streams, (m->n_streams + 1) * sizeof(*m->streams));
+    sw_array_grow(m->streams, m->n_streams, 1);
     m->streams[m->n_streams++] = (struct stream){ .id = id, .fd = fd, .window = WINDOW_BYTES };
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/http/docker.h"
@@ -82,7 +83,7 @@ int http_router_add(struct http_router *r, const struct http_route *routes, size
         if (!pattern_is_valid(routes[i].pattern))
             return sw_err_set(err, SW_E_INVALID, "route pattern '%s' is malformed",
                               routes[i].pattern);
-    r->sets = sw_realloc(r->sets, (r->n_sets + 1) * sizeof(*r->sets));
+    sw_array_grow(r->sets, r->n_sets, 1);
     r->sets[r->n_sets++] = (struct route_set){ routes, n, arg };
     return 0;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "proto/pb.h"
 
 #define NODE_LIST    0 /* its key */
@@ -109,10 +110,7 @@ static void release_peer(struct table_receiver *r, struct table *t, uint64_t nod
         return;
     }
     (void)sw_map_del(&r->peers, node);
-    if (gone->n == gone->cap) {
-        gone->cap = 2 * gone->cap + 8;
-        gone->nodes = sw_realloc(gone->nodes, gone->cap * sizeof(*gone->nodes));
-    }
+    sw_array_reserve(gone->nodes, gone->n, gone->cap);
     gone->nodes[gone->n++] = node;
 }
 

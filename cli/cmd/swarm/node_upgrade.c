@@ -17,6 +17,7 @@
 #include "cli/provision/rollout.h"
 #include "cli/provision/skew.h"
 #include "cli/render/escape.h"
+#include "common/base/array.h"
 
 const struct option node_upgrade_options[] = {
     SETUP_OPTIONS,
@@ -154,7 +155,7 @@ static int prepare(struct upgrade *u, const json_t *node, struct sw_err *err)
         return err->code;
     if (is_up_to_date(u, node)) /* the first node has only now reported the release's version */
         return skip_node(u, node, err);
-    u->targets = cli_grow(u->targets, (u->pending.n + 1) * sizeof(*u->targets));
+    sw_array_grow(u->targets, u->pending.n, 1);
     u->targets[u->pending.n] = (struct target){ sw_steal(m), path };
     strv_add(&u->pending, js_str(node, "ID"));
     return 0;

@@ -11,6 +11,7 @@
 #include "cli/cmd/verdict/requests.h"
 #include "cli/cmd/verdict/task_report.h"
 #include "cli/render/escape.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/rules/route.h"
 #include "common/rules/service/wait.h"
@@ -196,7 +197,7 @@ void verdict_expect(struct verdict *v, struct cli *cli, const struct args *args,
 
     if (!verdict_is_requested(args))
         return;
-    v->services = sw_realloc(v->services, (v->n + 1) * sizeof(*v->services));
+    sw_array_grow(v->services, v->n, 1);
     a = &v->services[v->n++];
     *a = (struct awaited){
         .id = cli_strdup(request->id),
