@@ -6,7 +6,7 @@ foreach(dir view
             storage/move storage/use storage/check storage/replication
             state/store state/consensus
             leader
-            trust/keys trust/ca
+            trust/keys trust/machine trust/ca
             https/certs https/acme https/policy https
             backup/volume_restore backup/cluster_restore backup/scheduled/policy backup/data_places backup/scheduled
             dispatcher

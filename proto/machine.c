@@ -47,6 +47,37 @@ int machine_duplicate_error(const Swarm__V1__Machine *first, bool manager, struc
     return sw_err_set(err, SW_E_PERMISSION,
                       "this machine was refused because %s (%s) was already running with the same "
                       "node identity: one is a copy of the other. Run \"swarm leave%s\" here, "
-                      "which does not affect the other machine, and join as a new node",
+                      "which does not affect the other machine, and join as a new node. The "
+                      "volumes stay on this machine",
                       first->hostname, first->peer_addr, manager ? " --force" : "");
+}
+
+#define NEW_IDENTITY_ADVICE                                                                        \
+    "run \"swarm new-identity\" on it, and join again. Its volumes then stay on its disk as "      \
+    "diverged copies, which no task uses or waits for"
+
+int machine_clone_error(const Swarm__V1__Machine *first, struct sw_err *err)
+{
+    return sw_err_set(err, SW_E_PERMISSION,
+                      "this machine has the identity of node %s (%s), which is running: one is a "
+                      "copy of the other. To add this machine as well, " NEW_IDENTITY_ADVICE,
+                      first->hostname, first->peer_addr);
+}
+
+int machine_undecided_error(const Swarm__V1__Machine *first, struct sw_err *err)
+{
+    return sw_err_set(err, SW_E_SEQUENCE,
+                      "this machine has the identity of node %s (%s), which may still be running. "
+                      "To replace that node, join again when it is down. To add this machine as "
+                      "well, " NEW_IDENTITY_ADVICE,
+                      first->hostname, first->peer_addr);
+}
+
+uint64_t machine_of_key(ProtobufCBinaryData key)
+{
+    uint64_t number = 0;
+
+    for (size_t i = 0; key.len >= sizeof(number) && i < sizeof(number); i++)
+        number = number << 8 | key.data[i];
+    return number;
 }

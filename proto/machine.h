@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * machine.h - the message Machine, which the leader and the node agent must interpret alike. Pure. */
+ * machine.h - what the leader and the node agent must say alike about machines. Pure. */
 #ifndef SWARM_PROTO_MACHINE_H
 #define SWARM_PROTO_MACHINE_H
 
@@ -20,5 +20,12 @@ bool machine_equal(const Swarm__V1__Machine *a, const Swarm__V1__Machine *b);
  * @manager: the refused machine has a manager's state. Return: SW_E_PERMISSION. */
 [[nodiscard]] int machine_duplicate_error(const Swarm__V1__Machine *first, bool manager,
                                           struct sw_err *err);
+/** machine_clone_error() - the error for a join by a copy of the running machine @first. Return: SW_E_PERMISSION. */
+[[nodiscard]] int machine_clone_error(const Swarm__V1__Machine *first, struct sw_err *err);
+/** machine_undecided_error() - likewise if @first may still be running. The joiner asks again. Return: SW_E_SEQUENCE. */
+[[nodiscard]] int machine_undecided_error(const Swarm__V1__Machine *first, struct sw_err *err);
+
+/** machine_of_key() - the number by which records name the machine with this Ed25519 public key; 0 if @key is empty. */
+uint64_t machine_of_key(ProtobufCBinaryData key);
 
 #endif

@@ -136,10 +136,19 @@ static void on_leave(struct http_request *req, void *arg)
     member_leave(a->member, http_query_bool(req, "force", false), on_left, req);
 }
 
+static void on_new_identity(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+    struct sw_err err;
+
+    api_reply_ok(req, member_renew_machine(a->member, &err) < 0 ? &err : nullptr);
+}
+
 static const struct http_route routes[] = {
     { "POST", "/swarm/init", on_init, HTTP_BODY_WHOLE, 0 },
     { "POST", "/swarm/join", on_join, HTTP_BODY_WHOLE, 0 },
     { "POST", "/swarm/leave", on_leave, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/swarm/new-identity", on_new_identity, HTTP_BODY_WHOLE, 0 },
     { "POST", "/swarm/unlock", on_unlock, HTTP_BODY_WHOLE, 0 },
     { "POST", "/swarm/restore", on_restore, HTTP_BODY_WHOLE, SW_BACKUP_MAX_BYTES },
     { "GET", "/swarm/backup", api_proxy, HTTP_BODY_STREAM, 0 },

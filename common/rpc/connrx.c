@@ -23,6 +23,8 @@ static const char *kind_name(const struct sw_rpc_conn *c)
 {
     if (c->peer.kind == SW_RPC_LOCAL)
         return "local process";
+    if (c->peer.kind == SW_RPC_REPLACED)
+        return "node that was replaced";
     return c->peer.kind == SW_RPC_ANONYMOUS ? "node without a certificate"
                                             : sw_role_name(c->peer.role);
 }

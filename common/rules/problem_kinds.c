@@ -484,10 +484,10 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .check = "nodes",
       .subject = "Node",
       .predicate = "has left the swarm",
-      .meaning = "The machine has run \"swarm leave\", or has joined again as a new node, but its "
-                 "entry remains. Pending for 30 minutes, unless it was a manager or the new node "
-                 "lacks its labels.",
-      .remedy = "Remove the entry with \"swarm node rm\" and its ID, after \"swarm node demote\" "
+      .meaning = "The machine has run \"swarm leave\", but its entry remains. Pending for 30 "
+                 "minutes, unless it was a manager.",
+      .remedy = "Let the machine join again, or remove the entry with \"swarm node rm\" and its "
+                "ID, after \"swarm node demote\" "
                 "if it was a manager.",
       .command = "swarm node inspect --pretty ID" },
     { .name = "node-disconnected",

@@ -17,6 +17,7 @@
 #include "manager/dispatcher/image/copies.h"
 #include "manager/status/problems/monitor.h"
 #include "manager/trust/ca/cert_status.h"
+#include "manager/trust/machine/machine.h"
 #include "manager/volume/prune/needs.h"
 #include "proto/pb.h"
 
@@ -148,6 +149,18 @@ static bool is_reachable(void *arg, uint64_t raft_id)
     return manager_raft_member(arg, raft_id).reachable;
 }
 
+static unsigned observe_node(void *arg, const struct view_node *node)
+{
+    const struct manager *m = arg;
+    unsigned signs = 0;
+
+    if (dispatcher_is_responsive(m->dispatcher, node->o->key))
+        signs |= MACHINE_HAS_SESSION;
+    if (node->n->manager != nullptr && is_reachable(arg, node->n->manager->raft_id))
+        signs |= MACHINE_IN_RAFT;
+    return signs;
+}
+
 static bool is_behind(void *arg)
 {
     const struct manager *m = arg;
@@ -209,9 +222,11 @@ static int build_core(struct manager *m, struct sw_err *err)
                                          .has_session = has_session,
                                          .managers = manager_list_managers,
                                          .arg = m };
-    struct ca_options c = {
-        .is_leader = is_leader, .managers = manager_list_managers, .forward = ca_forward, .arg = m
-    };
+    struct ca_options c = { .is_leader = is_leader,
+                            .managers = manager_list_managers,
+                            .observe = observe_node,
+                            .forward = ca_forward,
+                            .arg = m };
 
     m->view = view_new();
     if (m->view == NULL)

@@ -24,6 +24,7 @@
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/view/each.h"
+#include "manager/view/node/machine.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/batch.h"
 #include "manager/volume/restored.h"
@@ -139,16 +140,25 @@ static void on_restored_written(void *arg, uint64_t index, const struct sw_err *
 /* Their nodes are about to be removed, but the machines may rejoin with volumes. */
 static void list_lost_managers(const struct manager *m, Swarm__V1__Cluster *edit, int64_t now_ns)
 {
+    uint64_t machines[CONSENSUS_MEMBERS_MAX] = { 0 };
+
     while (edit->n_lost_managers > 0 && now_ns > (int64_t)edit->restored_ns + REPEATED_NS)
         sw_free(edit->lost_managers[--edit->n_lost_managers]);
+    for (size_t i = 0; i < SW_MIN(edit->n_lost_machines, SW_ARRAY_LEN(machines)); i++)
+        machines[i] = edit->lost_machines[i];
     view_each_node(n, m->view)
     {
-        if (n->n->role == SWARM__V1__NODE_ROLE__MANAGER && n->n->description != NULL &&
-            edit->n_lost_managers < CONSENSUS_MEMBERS_MAX &&
-            memcmp(n->n->meta->id.data, m->identity->cert.node_id.b, SW_ID_BYTES) != 0)
-            pb_add(&edit->n_lost_managers, &edit->lost_managers,
-                   sw_strdup(n->n->description->hostname));
+        if (n->n->role != SWARM__V1__NODE_ROLE__MANAGER || n->n->description == NULL ||
+            edit->n_lost_managers >= CONSENSUS_MEMBERS_MAX ||
+            memcmp(n->n->meta->id.data, m->identity->cert.node_id.b, SW_ID_BYTES) == 0)
+            continue;
+        machines[edit->n_lost_managers] = node_machine(n->n);
+        pb_add(&edit->n_lost_managers, &edit->lost_managers,
+               sw_strdup(n->n->description->hostname));
     }
+    edit->n_lost_machines = SW_MIN(edit->n_lost_managers, SW_ARRAY_LEN(machines));
+    edit->lost_machines = sw_realloc(edit->lost_machines, sizeof(machines));
+    memcpy(edit->lost_machines, machines, sizeof(machines));
 }
 
 static void write_restored(void *arg)

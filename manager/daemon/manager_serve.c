@@ -17,6 +17,7 @@
 #include "manager/dispatcher/image/relay.h"
 #include "manager/dispatcher/image/release.h"
 #include "manager/view/each.h"
+#include "manager/view/node/machine.h"
 #include "manager/view/node_index.h"
 #include "proto/pb.h"
 #include "swarm/v1/volume_need.pb-c.h"
@@ -208,6 +209,12 @@ static int verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
     if (m->loading != NULL) /* the store is still empty, so it knows of no revocation */
         return sw_err_set(err, SW_E_UNAVAILABLE, "this manager is loading its state");
     manager_excluded_check_peer(m, peer);
+    /* It may only ask for a session, and is then told that it was replaced (manager/dispatcher/returned.h). */
+    if (peer->purpose == SW_RPC_NODE && peer->kind != SW_RPC_ANONYMOUS && !peer->outdated &&
+        node_replacement_by_id(m->view, &peer->node_id) != nullptr) {
+        peer->kind = SW_RPC_REPLACED;
+        return 0;
+    }
     return manager_members_verify(m->view, m->file, manager_is_current(m), peer, err);
 }
 
@@ -255,8 +262,8 @@ static void fill_methods(struct manager *m)
         { SWARM__V1__METHOD__METHOD_RENEW, "ca.renew", SW_RPC_MEMBER | SW_RPC_OUTDATED, 0, NULL,
           on_renew, m },
         { SWARM__V1__METHOD__METHOD_LEAVE, "ca.leave", SW_RPC_MEMBER, 0, NULL, on_leave, m },
-        { SWARM__V1__METHOD__METHOD_SESSION, "dispatcher.session", SW_RPC_MEMBER, 0,
-          manager_on_session, NULL, m },
+        { SWARM__V1__METHOD__METHOD_SESSION, "dispatcher.session", SW_RPC_MEMBER | SW_RPC_REPLACED,
+          0, manager_on_session, NULL, m },
         { SWARM__V1__METHOD__METHOD_FIND_LEADER, "manager.find-leader", SW_RPC_MEMBER, 0, NULL,
           on_find_leader, m },
         { SWARM__V1__METHOD__METHOD_LOCATE_IMAGE, "image.locate", SW_RPC_MEMBER, 0, NULL,

@@ -8,6 +8,7 @@
 #include "common/io/hostport.h"
 #include "common/log/log.h"
 #include "manager/dispatcher/liveness.h"
+#include "manager/dispatcher/returned.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/node/release.h"
 #include "manager/view/predicates.h"
@@ -70,9 +71,8 @@ static void postpone(struct candidate *c, const char *why)
 
 static void refuse(struct candidate *c, Swarm__V1__Machine *first)
 {
-    Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
+    struct dispatcher *d = c->s->d;
     char id[SW_ID_CHARS + 1];
-    struct sw_err err;
 
     sw_id_format(&c->peer.node_id, id);
     if (!c->s->admission.warned)
@@ -80,10 +80,8 @@ static void refuse(struct candidate *c, Swarm__V1__Machine *first)
                  id, first->peer_addr, c->machine->peer_addr);
     c->s->admission.warned = true;
     note_conflict(c->s);
-    down.duplicate_of = first;
-    (void)sw_rpc_stream_send_msg(c->stream, &down.base, &err);
-    (void)machine_duplicate_error(first, c->peer.role == SW_ROLE_MANAGER, &err);
-    sw_rpc_stream_fail(c->stream, &err);
+    returned_refuse(d, view_node(d->view, c->s->node),
+                    &(struct returned_machine){ c->stream, &c->peer, c->request, first });
     candidate_free(c);
 }
 

@@ -6,13 +6,17 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/crypto/machine_proof.h"
 #include "common/rules/service/backup.h"
 #include "common/rules/service/volume.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/image/copies.h"
+#include "manager/dispatcher/returned.h"
 #include "manager/dispatcher/session.h"
 #include "manager/trust/ca/cert_status.h"
 #include "manager/view/each.h"
+#include "manager/view/node/removal.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 #include "swarm/v1/proxy.pb-c.h"
 
@@ -54,6 +58,8 @@ static void node_changed(struct dispatcher *d, uint64_t key, const Swarm__V1__No
 
     if (after == NULL)
         forget_node(d, key);
+    if (before == NULL && after != NULL && !node_is_down(after) && !node_was_never_here(after))
+        lease_on_join(session_get(d, key));
     s = sw_map_get(&d->by_node, key);
     if (s != NULL && s->up && node_info_differs(before, after))
         outbox_mark_info(s);
@@ -234,6 +240,9 @@ static void on_admitted(struct session *s, struct sw_rpc_stream *stream,
     image_index_update(d, s->node);
     pb_free(sw_steal(s->sent)); /* do not retry it: it may be signed with an earlier key */
     s->peer = *peer;
+    s->has_machine_key = sw_machine_proof_is_valid(request->machine, peer->public_key);
+    if (s->has_machine_key)
+        memcpy(s->machine_key, request->machine->key.data, sizeof(s->machine_key));
     s->stream = stream;
     s->greeted = true;
     session_touch(s);
@@ -256,6 +265,10 @@ void dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
         refuse_not_leader(d, stream);
         return;
     }
+    if (peer.kind == SW_RPC_REPLACED) {
+        returned_start(d, stream);
+        return;
+    }
     if (n != NULL && cert_status_verify(d->view, n->n, &peer, &err) < 0) {
         sw_rpc_stream_fail(stream, &err);
         return;
@@ -274,6 +287,13 @@ bool dispatcher_is_connected(const struct dispatcher *d, uint64_t node)
     const struct session *s = sw_map_get(&d->by_node, node);
 
     return s != NULL && s->up;
+}
+
+bool dispatcher_is_responsive(const struct dispatcher *d, uint64_t node)
+{
+    const struct session *s = sw_map_get(&d->by_node, node);
+
+    return s != nullptr && lease_is_responsive(s);
 }
 
 struct sw_rpc_conn *dispatcher_conn(struct dispatcher *d, uint64_t node)

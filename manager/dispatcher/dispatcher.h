@@ -104,6 +104,9 @@ const Swarm__V1__NodeDescription *dispatcher_description(const struct dispatcher
 /** dispatcher_is_connected() - true if @node has a session and has been registered in it. */
 bool dispatcher_is_connected(const struct dispatcher *d, uint64_t node);
 
+/** dispatcher_is_responsive() - true if it is connected, and its heartbeats are not overdue. */
+bool dispatcher_is_responsive(const struct dispatcher *d, uint64_t node);
+
 /** dispatcher_conn() - the connection of a node's session, to open streams to it; NULL: none. */
 struct sw_rpc_conn *dispatcher_conn(struct dispatcher *d, uint64_t node);
 

@@ -205,6 +205,12 @@ static int64_t add_return(const struct dispatcher *d, int64_t ns)
                   BUSY_MAX_NS);
 }
 
+void lease_on_join(struct session *s)
+{
+    s->lease.heard_ns = clock_ns(&s->d->leases);
+    schedule(s, LEASE_FULL, s->lease.heard_ns + 2 * full_ns(s->d));
+}
+
 /* Unlike a return after an election, a node can repeat this at will. So it does not stop the clock,
  * and only leads to the bounded extension in waits_for_leader(). */
 void lease_on_open(struct session *s)

@@ -93,6 +93,8 @@ void lease_fill_info(const struct dispatcher *d, Swarm__V1__SessionInfo *info);
 void lease_init(struct session *s);
 /** lease_fini() - may be called more than once. */
 void lease_fini(struct session *s);
+/** lease_on_join() - the node was created in place of another one. It is declared down unless it opens a session. */
+void lease_on_join(struct session *s);
 /** lease_on_open() - the node has opened a session: renew its lease. */
 void lease_on_open(struct session *s);
 /** session_touch() - renew the lease; call it for each message of the node. */

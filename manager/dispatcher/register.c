@@ -15,6 +15,7 @@
 #include "manager/dispatcher/reboot.h"
 #include "manager/dispatcher/session.h"
 #include "manager/trust/ca/cert_status.h"
+#include "manager/trust/machine/machine.h"
 #include "manager/view/description.h"
 #include "manager/view/patch.h"
 #include "manager/view/predicates.h"
@@ -222,10 +223,8 @@ static bool may_write(const struct session *s, const Swarm__V1__Node *was,
 
 /* Return: 0 if the write is in progress, or a negative error. */
 static int propose(struct session *s, const Swarm__V1__Node *was, Swarm__V1__Node *now,
-                   size_t bytes, struct sw_err *err)
+                   struct txn *x, size_t bytes, struct sw_err *err)
 {
-    struct txn *x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
-
     if (is_worker(was))
         write_limit_charge(&s->writes, bytes);
     txn_update(x, VIEW_NODE, now);
@@ -238,9 +237,18 @@ static int propose(struct session *s, const Swarm__V1__Node *was, Swarm__V1__Nod
     return err->code;
 }
 
+static void txn_free_ptr(struct txn **x)
+{
+    if (*x != nullptr)
+        txn_free(*x);
+}
+
 static int write_node(struct session *s, const Swarm__V1__Node *was, struct sw_err *err)
 {
+    const ProtobufCBinaryData machine_key = { s->has_machine_key ? SW_KEY_BYTES : 0,
+                                              s->machine_key };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Node *now = NULL;
+    SW_CLEANUP(txn_free_ptr) struct txn *x = NULL;
     size_t bytes;
 
     if (cert_status_verify(s->d->view, was, &s->peer, err) < 0)
@@ -250,6 +258,8 @@ static int write_node(struct session *s, const Swarm__V1__Node *was, struct sw_e
     drop_excess_keys(s);
     now = pb_clone(was);
     fill(s, now);
+    x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
+    machine_register(s->d->view, was, now, machine_key, x);
     if (pb_equal(now, was)) { /* nothing has changed */
         pb_free(sw_steal(s->request));
         registered(s);
@@ -257,7 +267,7 @@ static int write_node(struct session *s, const Swarm__V1__Node *was, struct sw_e
     }
     bytes = patch_bytes(s->d->view, now);
     if (may_write(s, was, now, bytes))
-        return propose(s, was, sw_steal(now), bytes, err);
+        return propose(s, was, sw_steal(now), sw_steal(x), bytes, err);
     s->put_off = true;
     lease_defer(s);
     registered(s); /* the node sends no heartbeats until it is registered */

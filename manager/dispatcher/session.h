@@ -33,6 +33,8 @@ struct session {
     struct sw_rpc_peer peer;      /* the peer of the most recent stream */
     bool up;                      /* registered: pushes go out */
     bool writing;                 /* a transaction about this node is under way */
+    bool has_machine_key;         /* the most recent stream has proved @machine_key */
+    uint8_t machine_key[SW_KEY_BYTES];
     struct admission admission;
     struct lease lease;
     struct write_limit writes; /* rate limit for writes of its node object */

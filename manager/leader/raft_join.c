@@ -106,6 +106,9 @@ static void on_written(void *arg, uint64_t index, const struct sw_err *err)
     }
     if (!j->r->leading)
         (void)sw_err_set(&local, SW_E_NO_LEADER, "this manager leads no more");
+    /* It may be this machine's former manager. With both, a failure of the joiner would cost two votes. */
+    else if (roles_has_member_without_node(j->r))
+        (void)sw_err_set(&local, SW_E_CONFLICT, "a removed manager has not left Raft yet");
     else if (consensus_member_add(j->r->consensus, j->raft_id, j->addr, on_added, j, &local) == 0)
         return;
     join_end(j, &local);

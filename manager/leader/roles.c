@@ -9,6 +9,7 @@
 #include "common/log/log.h"
 #include "manager/view/each.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/node/removal.h"
 #include "manager/view/node_index.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
@@ -115,6 +116,16 @@ static struct view_node *node_of_member(const struct roles *r, uint64_t member)
     return NULL;
 }
 
+bool roles_has_member_without_node(struct roles *r)
+{
+    r->n_members = consensus_members(r->consensus, r->members, CONSENSUS_MEMBERS_MAX);
+    for (size_t i = 0; i < r->n_members; i++) {
+        if (r->members[i].member != r->self && node_of_member(r, r->members[i].member) == nullptr)
+            return true;
+    }
+    return false;
+}
+
 static const char *address_of(const struct roles *r, const struct view_node *n)
 {
     for (size_t i = 0; n->n->manager != NULL && i < r->n_members; i++) {
@@ -160,15 +171,14 @@ static void look_at_node(struct roles *r, struct view_node *n, struct txn *x)
  * node is removed only after this manager has itself been the leader for that long. */
 static void forget_abandoned(struct roles *r, const struct view_node *n, struct txn *x)
 {
-    const Swarm__V1__NodeStatus *s = n->n->status;
     int64_t now = sw_now_ns();
 
     if (((int64_t)uv_now(r->o.loop) - r->since_ms) * SW_NS_PER_MS < ABANDONED_NS ||
-        (s != NULL && s->since_ns != 0) || now - (int64_t)n->n->meta->created_ns < ABANDONED_NS ||
+        !node_was_never_here(n->n) || now - (int64_t)n->n->meta->created_ns < ABANDONED_NS ||
         (n->n->manager != NULL && is_member(r, n->n->manager->raft_id)))
         return;
     log_info("node=%s was admitted and never came: its record goes", n->o->id);
-    txn_delete(x, VIEW_NODE, n->n);
+    node_remove(x, r->o.view, n, now);
 }
 
 static bool has_begun_change(const struct roles *r, const struct txn *x)

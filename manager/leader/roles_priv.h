@@ -19,4 +19,7 @@ struct roles {
     bool busy; /* a change of Raft's membership or leader is under way */
 };
 
+/** roles_has_member_without_node() - true while the loop has yet to remove such a member from Raft. */
+bool roles_has_member_without_node(struct roles *r);
+
 #endif

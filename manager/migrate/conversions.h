@@ -15,6 +15,10 @@ void convert_slot_records(const struct view *v, int64_t now_ns, struct txn *x);
  * home, and mark the others so that none holds the volume. */
 void convert_volume_records(const struct view *v, int64_t now_ns, struct txn *x);
 
+/** convert_former_node() - before level 17, a machine that joined again kept its former node. Remove one such node,
+ * whose labels and copies pass to the next. */
+void convert_former_node(const struct view *v, int64_t now_ns, struct txn *x);
+
 /** convert_image_names() - before level 2, only the managers' descriptions had the names of images. */
 void convert_image_names(const struct view *v, struct txn *x);
 

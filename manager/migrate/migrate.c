@@ -6,6 +6,7 @@
 #include "manager/migrate/conversions.h"
 #include "manager/view/label/list.h"
 #include "manager/view/node/release.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 constexpr uint32_t RELEASE_2_0 = 16;
@@ -29,7 +30,8 @@ static uint32_t release_of(const Swarm__V1__Node *n)
 bool migrate_is_affected(const struct view_change *c)
 {
     return c->kind == VIEW_NODE &&
-           (c->after == NULL || release_of(c->before) != release_of(c->after));
+           (c->after == NULL || release_of(c->before) != release_of(c->after) ||
+            node_state(c->before) != node_state(c->after));
 }
 
 static Swarm__V1__Cluster *edit_cluster(const struct view *v, struct txn *x)
@@ -66,6 +68,10 @@ bool migrate_step(const struct view *v, int64_t now_ns, struct txn *x)
         convert_to_2_0(v, now_ns, x);
         return true;
     }
+    /* Such a node never upgrades, so the number would wait for it. */
+    convert_former_node(v, now_ns, x);
+    if (txn_len(x) > 0)
+        return true;
     if (release_check(v, "", &mixed) == 0)
         edit_cluster(v, x)->release = SW_RELEASE;
     return false;

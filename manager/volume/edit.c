@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "manager/view/node/machine.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
@@ -36,6 +37,12 @@ void volume_edit_learn(Swarm__V1__VolumeCopy *copy, const Swarm__V1__NodeVolume 
     copy->identity = pb_clone(identity);
 }
 
+void volume_edit_name_machine(Swarm__V1__VolumeCopy *copy, const struct view_node *node)
+{
+    copy->machine = node_proved_machine(node->n);
+    copy->machine_id = node_asserted_machine(node->n);
+}
+
 Swarm__V1__VolumeCopy *volume_edit_add_copy(Swarm__V1__Volume *record, const struct view_node *node,
                                             int64_t now_ns)
 {
@@ -49,8 +56,7 @@ Swarm__V1__VolumeCopy *volume_edit_add_copy(Swarm__V1__Volume *record, const str
     copy->since_ns = (uint64_t)now_ns;
     pb_set_string(&copy->hostname, view_node_name(node));
     reported = local_volume_on(node, record->name);
-    if (node->n->description != NULL)
-        copy->machine_id = node->n->description->machine_id;
+    volume_edit_name_machine(copy, node);
     if (reported != NULL) {
         volume_edit_learn(copy, reported);
         copy->slot = reported->identity != NULL ? reported->identity->slot : 0;

@@ -11,6 +11,8 @@
 /** volume_edit_add_copy() - the copy on @node, which is added if the record has none there. */
 Swarm__V1__VolumeCopy *volume_edit_add_copy(Swarm__V1__Volume *record, const struct view_node *node,
                                             int64_t now_ns);
+/** volume_edit_name_machine() - store in @copy that it is on the machine of @node. */
+void volume_edit_name_machine(Swarm__V1__VolumeCopy *copy, const struct view_node *node);
 /** volume_edit_remove_copy() - remove and free copy number @i. */
 void volume_edit_remove_copy(Swarm__V1__Volume *record, size_t i);
 /** volume_edit_learn() - take over what the node of @copy has reported about it. A decision about the copy ends if

@@ -4,9 +4,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "manager/view/predicates.h"
-#include "manager/volume/record.h"
-#include "proto/pb.h"
 
 struct entry {
     uint64_t *nodes;
@@ -28,7 +25,6 @@ void volume_holders_fini(struct volume_holders *h)
     while ((e = sw_map_next(&h->by_name, &it)) != NULL)
         entry_free(e);
     sw_map_fini(&h->by_name);
-    sw_map_fini(&h->by_machine);
 }
 
 void volume_holders_add(struct volume_holders *h, const char *name, uint64_t node)
@@ -69,63 +65,4 @@ size_t volume_holders_of(const struct volume_holders *h, const char *name, const
 
     *nodes = e != NULL ? e->nodes : NULL;
     return e != NULL ? e->n : 0;
-}
-
-void volume_holders_note_machine(struct volume_holders *h, uint64_t machine, uint64_t node)
-{
-    if (machine != 0 && (uintptr_t)sw_map_get(&h->by_machine, machine) < node)
-        sw_map_set(&h->by_machine, machine, (void *)(uintptr_t)node);
-}
-
-bool volume_holders_is_former(const struct volume_holders *h, const struct view *v,
-                              uint64_t machine, uint64_t node)
-{
-    return (uintptr_t)sw_map_get(&h->by_machine, machine) > node &&
-           volume_node_may_be_former(view_node_msg(view_node(v, node)));
-}
-
-const struct view_node *volume_holders_rejoined(const struct volume_holders *h,
-                                                const struct view *v, uint64_t machine,
-                                                uint64_t node)
-{
-    const uint64_t newest = (uintptr_t)sw_map_get(&h->by_machine, machine);
-
-    /* A node that never opens a session is not declared down, so a wait for it could not be ended. */
-    if (!volume_holders_is_former(h, v, machine, node) ||
-        node_state(view_node_msg(view_node(v, newest))) == SWARM__V1__NODE_STATE__NODE_UNKNOWN)
-        return NULL;
-    return view_node(v, newest);
-}
-
-static bool is_any(void *arg, const struct volume_visit *at)
-{
-    (void)arg;
-    (void)at;
-    return true;
-}
-
-bool volume_holders_forget_former(const struct volume_holders *h, const struct view *v,
-                                  struct txn *x)
-{
-    bool any = false;
-
-    sw_list_each(l, view_list(v, VIEW_NODE))
-    {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-        Swarm__V1__NodeDescription *d = node->n->description;
-
-        /* A node that is still a home may be a clone of the other one, and only down. */
-        if (d == NULL || d->n_volumes + d->n_mounts == 0 ||
-            volume_holders_rejoined(h, v, d->machine_id, node->o->key) == NULL ||
-            volume_visit_users(v, node->o->key, is_any, NULL))
-            continue;
-        d = txn_edit_node(x, node)->description;
-        while (d->n_volumes > 0)
-            pb_free(d->volumes[--d->n_volumes]);
-        while (d->n_mounts > 0)
-            pb_free(d->mounts[--d->n_mounts]);
-        txn_mark(x);
-        any = true;
-    }
-    return any;
 }

@@ -13,6 +13,7 @@
 #include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/machine.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
@@ -33,11 +34,6 @@ struct inventory {
     const struct volume_holders *holders;
     Swarm__V1__Volume *record;
 };
-
-static uint64_t machine_of(const struct view_node *node)
-{
-    return node->n->description != NULL ? node->n->description->machine_id : 0;
-}
 
 static bool lists_as_removed(const struct view_node *node, uint64_t entry)
 {
@@ -62,7 +58,7 @@ static void lose(const struct inventory *x, Swarm__V1__VolumeCopy *copy,
 
 /* ---- a home ---------------------------------------------------------------------------------- */
 
-/* A node keeps the ID of a directory that it already had, and 1.9 always chooses its own. */
+/* A node keeps the ID of a directory that it already had, and 1.9 chose its own. */
 static bool is_copy_of_home(const Swarm__V1__VolumeCopy *home, const Swarm__V1__VolumeIdentity *is)
 {
     if (is == NULL || home->id == 0 || (is->id == home->id && is->move == home->last_move))
@@ -135,13 +131,9 @@ static void compare_home(const struct inventory *x, Swarm__V1__VolumeCopy *home,
 static void compare_other(Swarm__V1__VolumeCopy *copy, const struct view_node *node,
                           const Swarm__V1__NodeVolume *reported)
 {
-    /* A node of 1.9 stores no token, so it counts that the copy was a home. */
-    const bool lacks_token = copy->token != 0 && copy->ties_when_written && machine_of(node) == 0;
-
     volume_edit_learn(copy, reported);
     if (reported->content != MOUNT_CONTENT(EMPTY))
-        copy->has_data |= volume_identity_is_used(reported->identity) ||
-                          (lacks_token && reported->content == MOUNT_CONTENT(HAS_DATA));
+        copy->has_data |= volume_identity_is_used(reported->identity);
     else if (node_is_ready(node->n)) /* otherwise a task may have written since the report */
         copy->has_data = false;
 }
@@ -171,8 +163,7 @@ static void compare_with_node(const struct inventory *x, Swarm__V1__VolumeCopy *
     }
     if (strcmp(copy->hostname, view_node_name(node)) != 0)
         pb_set_string(&copy->hostname, view_node_name(node));
-    if (machine_of(node) != 0)
-        copy->machine_id = machine_of(node);
+    volume_edit_name_machine(copy, node);
     copy->down_ns = volume_node_is_down(node) ? node->n->status->since_ns : 0;
     if (volume_node_is_down(node) && copy->n_users > 0 &&
         copy->down_ns > view_cluster(x->view)->restored_ns) /* its tasks go when it is removed */
@@ -199,44 +190,6 @@ static void compare_with_node(const struct inventory *x, Swarm__V1__VolumeCopy *
     copy->leaving &= copy->n_users > 0 && !copy->has_data;
 }
 
-/* True if the record has the copy on @node under another node of the same machine. */
-static bool is_known_by_machine(const struct inventory *x, const struct view_node *node)
-{
-    const Swarm__V1__NodeVolume *reported = local_volume_on(node, x->record->name);
-    const Swarm__V1__VolumeIdentity *is = reported != NULL ? reported->identity : NULL;
-
-    for (size_t i = 0; machine_of(node) != 0 && i < x->record->n_copies; i++) {
-        const Swarm__V1__VolumeCopy *copy = x->record->copies[i];
-
-        if (copy->machine_id != machine_of(node) || copy->loss > VOLUME_LOSS(NODE_REMOVED))
-            continue;
-        /* The former node's last report may be older than a write. */
-        if (!copy->has_data && copy->n_users + copy->n_departed == 0 && !copy->outdated)
-            continue;
-        /* Clones of a virtual machine have the same machine ID, but create their own volumes. */
-        if (is == NULL || is->id == volume_copy_id(copy) ||
-            (copy->n_users > 0 && is_copy_of_home(copy, is)))
-            return true;
-    }
-    return false;
-}
-
-/* A home stays with the former node of its machine until that is down and @node has had a session, which may
- * never happen. */
-static void note_data_of_rejoined(const struct inventory *x, const struct view_node *node)
-{
-    const char *name = x->record->name;
-    const Swarm__V1__VolumeCopy *home = volume_copy_of_former_node(x->record, node);
-    const Swarm__V1__NodeVolume *reported = local_volume_on(node, name);
-
-    if (home == NULL || home->n_users == 0 ||
-        !(reported != NULL ? reported->content == MOUNT_CONTENT(HAS_DATA)
-                           : folder_is_name(name) && folder_is_written(x->view, node, name, true)))
-        return;
-    for (size_t i = 0; i < x->record->n_copies; i++)
-        x->record->copies[i]->has_data |= x->record->copies[i] == home;
-}
-
 static void add_reported(const struct inventory *x)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map known = { 0 };
@@ -251,12 +204,7 @@ static void add_reported(const struct inventory *x)
     for (size_t i = 0; i < n && unused < UNUSED_COPIES_MAX; i++) {
         const struct view_node *node = view_node(x->view, nodes[i]);
 
-        /* The former node of a machine that has joined again still has its last report. */
         if (sw_map_get(&known, nodes[i]) != NULL ||
-            volume_holders_is_former(x->holders, x->view, machine_of(node), nodes[i]))
-            continue;
-        note_data_of_rejoined(x, node);
-        if (is_known_by_machine(x, node) ||
             (folder_is_name(x->record->name) &&
              !folder_is_written(x->view, node, x->record->name, true)))
             continue;
@@ -284,27 +232,6 @@ Swarm__V1__Volume *volume_inventory_open(struct volume_batch *b, const struct vo
 
 /* ---- finding a copy again -------------------------------------------------------------------- */
 
-/* Return: the present node of the machine of @copy if that is not copy->node; otherwise NULL. */
-static const struct view_node *machine_node(const struct inventory *x,
-                                            const Swarm__V1__VolumeCopy *copy)
-{
-    const uint64_t last = copy->node != 0 ? copy->node : copy->former_node;
-    const struct view_node *node =
-        volume_holders_rejoined(x->holders, x->view, copy->machine_id, last);
-    const uint64_t *nodes;
-    size_t n = volume_holders_of(x->holders, x->record->name, &nodes);
-
-    /* 1.9 reports no machine_id. */
-    for (size_t i = 0; copy->machine_id == 0 && copy->identity != NULL && i < n; i++) {
-        const struct view_node *other = view_node(x->view, nodes[i]);
-
-        if (nodes[i] > last && volume_node_is_down(view_node(x->view, last)) &&
-            strcmp(view_node_name(other), copy->hostname) == 0)
-            node = other;
-    }
-    return node == NULL && copy->node == 0 ? view_node(x->view, last) : node;
-}
-
 /* True if a user has created or imported @is in place of the missing copy of @home. */
 static bool is_replacement(const Swarm__V1__VolumeCopy *home, const Swarm__V1__VolumeIdentity *is)
 {
@@ -315,7 +242,7 @@ static bool is_replacement(const Swarm__V1__VolumeCopy *home, const Swarm__V1__V
 
 static void find_again(const struct inventory *x, Swarm__V1__VolumeCopy *copy)
 {
-    const struct view_node *node = machine_node(x, copy);
+    const struct view_node *node = volume_machine_node(x->view, copy);
     const Swarm__V1__NodeVolume *reported = local_volume_on(node, x->record->name);
     Swarm__V1__VolumeCopy *there = node != NULL ? volume_copy_on(x->record, node->o->key) : NULL;
     bool is_replaced = false;
@@ -554,7 +481,8 @@ void volume_inventory_update(struct volume_batch *b, const struct volume_holders
 
         if (copy->node != 0)
             compare_with_node(&x, copy);
-        find_again(&x, copy);
+        if (copy->node == 0)
+            find_again(&x, copy);
         inherit_divergence(&x, copy);
     }
     add_reported(&x);

@@ -3,8 +3,8 @@
  * agent/cluster/mounts/README.md says what is listed, and when. Pure.
  *
  * A path without an entry is unknown, not empty. The entries are untrusted, and may be outdated by some
- * minutes. Results are borrowed from the view. Only 1.9 sends entries without a host_path, for anonymous
- * volumes. */
+ * minutes. Results are borrowed from the view. A description that 1.9 has stored may have entries
+ * without a host_path, for anonymous volumes. */
 #ifndef SWARM_MANAGER_VOLUME_NODE_MOUNTS_H
 #define SWARM_MANAGER_VOLUME_NODE_MOUNTS_H
 

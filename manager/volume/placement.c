@@ -746,10 +746,8 @@ static bool is_occupied(const struct volume_answer *a, const struct volume_need 
     const Swarm__V1__ServiceSpec *spec = a->question.task->service->s->spec;
     bool is_limited;
 
-    if (there == NULL) {
-        there = volume_copy_of_former_node(n->record, view_node(a->question.view, node));
-        return there != NULL && there != n->home;
-    }
+    if (there == NULL)
+        return false;
     /* The source of a move is about to delete its copy, even an empty one. */
     if (there->outdated && moving_volume_find(a->question.view, n->name, node) != NULL)
         return true;

@@ -97,11 +97,6 @@ bool volume_node_is_down(const struct view_node *node)
     return node == NULL || node_is_down(node->n);
 }
 
-bool volume_node_may_be_former(const Swarm__V1__Node *n)
-{
-    return node_is_down(n) || node_state(n) == SWARM__V1__NODE_STATE__NODE_UNKNOWN;
-}
-
 /* ---- users ----------------------------------------------------------------------------------- */
 
 Swarm__V1__VolumeUser *volume_users_find(Swarm__V1__VolumeUser *const *users, size_t n,
@@ -177,31 +172,6 @@ Swarm__V1__VolumeCopy *volume_copy_on(const Swarm__V1__Volume *record, uint64_t 
     for (size_t i = 0; record != NULL && node != 0 && i < record->n_copies; i++) {
         if (record->copies[i]->node == node)
             return record->copies[i];
-    }
-    return NULL;
-}
-
-const Swarm__V1__VolumeCopy *volume_copy_of_former_node(const Swarm__V1__Volume *record,
-                                                        const struct view_node *node)
-{
-    const Swarm__V1__NodeVolume *reported;
-
-    if (record == NULL || node == NULL || node->n->description == NULL ||
-        volume_copy_on(record, node->o->key))
-        return NULL;
-    reported = local_volume_on(node, record->name);
-    for (size_t i = 0; i < record->n_copies; i++) {
-        const Swarm__V1__VolumeCopy *copy = record->copies[i];
-
-        if (copy->machine_id == 0 || copy->machine_id != node->n->description->machine_id ||
-            copy->node > node->o->key || copy->loss > VOLUME_LOSS(NODE_REMOVED) ||
-            !(copy->has_data || copy->n_users > 0))
-            continue;
-        /* Clones of a virtual machine have the same machine ID, but their own hostnames and volumes. */
-        if (strcmp(copy->hostname, view_node_name(node)) == 0 ||
-            (reported != NULL && reported->identity != NULL &&
-             reported->identity->id == volume_copy_id(copy)))
-            return copy;
     }
     return NULL;
 }

@@ -29,10 +29,6 @@ bool volume_record_is_consistent(const Swarm__V1__Volume *record);
 
 /** volume_copy_on() - the copy on the node with the key @node, or NULL. @record may be NULL. */
 Swarm__V1__VolumeCopy *volume_copy_on(const Swarm__V1__Volume *record, uint64_t node);
-/** volume_copy_of_former_node() - if @record (may be NULL) has no copy on @node (likewise), the one with data or users that it has on
- * an earlier node of that machine; otherwise NULL. It passes to @node once the earlier node is down. */
-const Swarm__V1__VolumeCopy *volume_copy_of_former_node(const Swarm__V1__Volume *record,
-                                                        const struct view_node *node);
 /** volume_copy_of() - the home that @slot is bound to, or NULL. @record may be NULL. */
 Swarm__V1__VolumeCopy *volume_copy_of(const Swarm__V1__Volume *record, struct volume_slot slot);
 /** volume_has_current_copy() - true if the volume has a home. @record may be NULL. */
@@ -126,9 +122,6 @@ bool volume_visit_users(const struct view *v, uint64_t node,
 
 /** volume_node_is_down() - true if @node is down, or NULL because it was removed. */
 bool volume_node_is_down(const struct view_node *node);
-/** volume_node_may_be_former() - true if @n is down, is NULL, or never had a session. Such a node is left if the reply to
- * a join is lost, and is never declared down. */
-bool volume_node_may_be_former(const Swarm__V1__Node *n);
 /** volume_node_is_unreported() - true if @n is from a restored state, and has not described itself since then. */
 bool volume_node_is_unreported(const struct view *v, const Swarm__V1__Node *n);
 

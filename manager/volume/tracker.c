@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/macro.h"
+#include "manager/view/node/machine.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
@@ -93,6 +94,11 @@ static void note_folders(struct volume_tracker *t, uint64_t node,
                                                                   VOLUME_HOLDERS_TEMPLATE, node);
 }
 
+static uint64_t machine_of(const Swarm__V1__Node *n)
+{
+    return n != nullptr ? node_machine(n) : 0;
+}
+
 static uint64_t restored_ns_of(const Swarm__V1__Node *n)
 {
     return n != NULL && n->status != NULL ? n->status->restored_ns : 0;
@@ -148,7 +154,7 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
     const Swarm__V1__NodeDescription *is = description_of(c->after);
     bool same_state = node_is_down(c->before) == node_is_down(c->after) &&
                       node_is_ready(c->before) == node_is_ready(c->after) &&
-                      was->machine_id == is->machine_id &&
+                      machine_of(c->before) == machine_of(c->after) &&
                       restored_ns_of(c->before) == restored_ns_of(c->after) &&
                       strcmp(was->hostname, is->hostname) == 0;
     size_t common = same_state ? SW_MIN(was->n_volumes, is->n_volumes) : 0;
@@ -164,7 +170,6 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
         note_volume(t, c->key, was->volumes[i], false);
     for (size_t i = head; i < is->n_volumes - tail; i++)
         note_volume(t, c->key, is->volumes[i], true);
-    volume_holders_note_machine(&t->holders, is->machine_id, c->key);
     note_folders(t, c->key, was, is, false);
     note_folders(t, c->key, is, was, true);
     /* These also concern copies that the node does not list. */
@@ -403,7 +408,7 @@ static void sweep(struct volume_tracker *t)
 {
     if (t->wants_sweep && !t->sweeping) {
         t->wants_sweep = false;
-        t->sweeping = t->has_former_nodes = true;
+        t->sweeping = true;
         t->swept = 0;
     }
     for (size_t n = 0; t->sweeping && n < SWEPT_PER_STEP; n++) {
@@ -436,9 +441,6 @@ void volume_tracker_begin(struct volume_tracker *t, const struct view *v, int64_
         work_add_name(&t->todo, t->batch.records[i]->name);
     if (t->todo.tasks.n > 0)
         return;
-    /* The records must have passed the copies of a former node to its machine's new one. */
-    if (t->has_former_nodes && t->todo.names.n == 0 && !t->wants_sweep && !t->sweeping)
-        t->has_former_nodes = volume_holders_forget_former(&t->holders, v, x);
     check_names(t);
     sweep(t);
 }
@@ -470,5 +472,5 @@ bool volume_tracker_end(struct volume_tracker *t)
     volume_batch_write(&t->batch, true);
     t->batch.txn = NULL;
     sw_map_fini(&t->placed);
-    return volume_tracker_is_behind(t) || t->wants_sweep || t->sweeping || t->has_former_nodes;
+    return volume_tracker_is_behind(t) || t->wants_sweep || t->sweeping;
 }

@@ -32,8 +32,7 @@ struct volume_tracker { /* {0} is a new one; the members are private to this fol
     struct volume_work todo;
     struct volume_work proposed; /* of the last step, which is repeated if that is refused */
     bool wants_sweep, sweeping;
-    bool has_former_nodes; /* there may be some that still have a report */
-    uint64_t swept;        /* while sweeping: the key of the last record that was checked */
+    uint64_t swept; /* while sweeping: the key of the last record that was checked */
     int64_t
         awake_ns; /* since when this leader has been watching the nodes; 0: from the next step */
 };

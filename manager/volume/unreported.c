@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume/unreported.h"
 
-#include <string.h>
-
+#include "manager/view/each.h"
+#include "manager/view/node/machine.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 
@@ -24,15 +24,16 @@ void volume_unreported_note(struct volume_unreported *u, const struct view_chang
     }
 }
 
-/* @former: the key of the machine's earlier node, or 0. */
-static bool has_rejoined(const struct view *v, const char *hostname, uint64_t former)
+/* 2.0 has stored no machines for the lost managers, so those never count as back. */
+static bool is_back(const struct view *v, size_t lost_manager)
 {
-    sw_list_each(l, view_list(v, VIEW_NODE))
-    {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+    const Swarm__V1__Cluster *c = view_cluster(v);
+    const uint64_t machine = lost_manager < c->n_lost_machines ? c->lost_machines[lost_manager] : 0;
 
-        if (node->o->key > former && reported_ns(node->n) == view_cluster(v)->restored_ns &&
-            strcmp(view_node_name(node), hostname) == 0)
+    view_each_node(node, v)
+    {
+        if (machine != 0 && reported_ns(node->n) == c->restored_ns &&
+            (node_proved_machine(node->n) == machine || node_asserted_machine(node->n) == machine))
             return true;
     }
     return false;
@@ -48,17 +49,14 @@ void volume_unreported_update(struct volume_unreported *u, const struct view *v)
     if (c == NULL || c->restored_ns == 0)
         return;
     for (size_t i = 0; u->manager == 0 && i < c->n_lost_managers; i++) {
-        if (!has_rejoined(v, c->lost_managers[i], 0))
+        if (!is_back(v, i))
             u->manager = i + 1;
     }
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
 
-        /* The records keep the copies of a machine with its former node until that is down. */
-        if (volume_node_is_unreported(v, n) &&
-            (n->description == NULL || !volume_node_may_be_former(n) ||
-             !has_rejoined(v, n->description->hostname, n->meta->key))) {
+        if (volume_node_is_unreported(v, n)) {
             u->node = n->meta->key;
             return;
         }

@@ -44,15 +44,13 @@ static void note_image(struct volume_batch *b, const struct view_task *vt, const
 {
     const Swarm__V1__ServiceSpec *spec = vt->service->s->spec;
     const Swarm__V1__TaskSpec *own = view_task_spec(vt, NULL);
-    const Swarm__V1__NodeDescription *node = vt->node->n->description;
     SW_CLEANUP(sw_free_ptr) char *name = local_volume_paths_name(spec->annotations->name);
     const Swarm__V1__Volume *known = volume_batch_get(b, name);
     SW_CLEANUP(sw_strs_fini) struct sw_strs lacks = { 0 };
     Swarm__V1__Volume *record;
     bool is_same;
 
-    /* A node of 1.9 reports no VOLUMEs. */
-    if (known == NULL || own == NULL || node == NULL || node->release < SW_RELEASE ||
+    if (known == NULL || own == NULL ||
         strcmp(own->container->image, spec->task->container->image) != 0)
         return;
     is_same = strcmp(known->image, own->container->image) == 0;

@@ -51,6 +51,7 @@ struct agent {
     unsigned number;
     char host[INET_ADDRSTRLEN];
     unsigned join_attempts;
+    struct sw_sign_key machine_key;
     struct sw_identity *identity;
     struct session *session;
     struct sw_map tasks; /* key -> struct task */
@@ -390,11 +391,14 @@ static void join(struct agent *a)
                                     .manager = reach(a, run.manager),
                                     .token = run.token,
                                     .description = description,
+                                    .machine_key = &a->machine_key,
                                     .done = on_joined,
                                     .arg = a };
     struct sw_err err = { 0 };
     struct join *pending;
 
+    if (a->join_attempts == 0)
+        sw_sign_key_make(&a->machine_key);
     require(++a->join_attempts <= JOIN_ATTEMPTS, "an agent can't join");
     require(join_start(&pending, &o, &err) == 0, err.msg);
 }

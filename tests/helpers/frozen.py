@@ -271,6 +271,7 @@ def start(lab, node, then, later=60):
 
 def without_expected_changes(name, then):
     then.get("swarm", {}).pop("InitialDrainVolume", None)  # it said "move", which is the default of every cluster
+    then.get("swarm", {}).pop("Release", None)  # wait_migrated() checks the new one
     for volume in sum((then.get("volumes", {}).get(node, []) for node in ("node1", "node2")), []):
         del volume["CreatedAt"]  # it can be the birth time of a directory, which tar does not keep
         volume.get("Status", {}).pop("Unavailable", None)  # it describes the present nodes

@@ -233,8 +233,12 @@ def request(netns, address):
 
 
 @contextlib.contextmanager
-def undisturbed(lab):
-    """Runs a site and a database under load. No task may restart, no request fail and no commit be lost."""
+def undisturbed(lab, without=None):
+    """Runs a site and a database under load. No task may restart, no request fail and no commit be lost. The tasks of
+    the node with the ID "without" may go."""
+    def task_ids():
+        return {task["ID"] for task in lab.api("GET", "/tasks") if task["NodeID"] != without}
+
     lab.docker("network", "create", "-d", "overlay", "inner")
     lab.serve("site", "--mode", "global", "--network", "inner", "--publish", "8086:80")
     pids = [task["Status"]["ContainerStatus"]["PID"] for task in lab.wait_running("site", len(NODES), 60)]
@@ -244,7 +248,7 @@ def undisturbed(lab):
     routes += [(Netns(pid), (ask(pid, "site")[1][0], 80)) for pid in pids]
 
     with contextlib.closing(Database(lab, WORKER, program=f"{programs(PREVIOUS)}/swarm")) as db:
-        before, tasks = lab.containers(*NODES), {task["ID"] for task in lab.api("GET", "/tasks")}
+        before, tasks = lab.containers(*NODES), task_ids()
         assert len(before) == len(NODES) + 1
         db.start_bench()
         with requesting(routes), Writer(lab, MANAGERS, pause_s=0.3) as writer:
@@ -253,7 +257,7 @@ def undisturbed(lab):
         print("commits:", db.check(), "configs:", len(writer.done))
         assert writer.done and set(writer.done) <= {config["Spec"]["Name"] for config in lab.api("GET", "/configs")}
         assert lab.containers(*NODES) == before
-        assert {task["ID"] for task in lab.api("GET", "/tasks")} == tasks
+        assert task_ids() == tasks
 
 
 def autolock(lab):
@@ -291,6 +295,40 @@ def test_upgrade_disturbs_nothing(lab, order, locked):
     lab.deploy("shop")
     if locked:
         check_locked_after_a_reboot(lab)
+
+
+def test_upgrade_leaves_one_node_for_a_machine_and_two_for_clones(lab):
+    """The worker has joined twice. The managers 2 and 3 have one ID, as clones have."""
+    def copies():
+        return {(c["Hostname"], c["Name"], c["State"]) for c in lab.api("GET", "/nodes/volumes/copies")}
+
+    lab.form(PREVIOUS)
+    state = pathlib.Path("/var/lib/swarm-lab", lab.name)
+    shutil.copy(state / "2/machine-id", state / "3")
+    lab.install(3, PREVIOUS)
+    for node in 2, 3, WORKER:
+        lab.serve(f"on{node}", "--constraint", f"node.hostname==node{node}", "--mount", f"src=data{node},dst=/data")
+        pathlib.Path(inside(lab.wait_running(f"on{node}", 1)[0], "/data/file")).write_text(f"of {node}")
+    lab.swarm("service", "scale", "--detach", "on2=0", "on3=0", f"on{WORKER}=0")
+    former = lab.node(WORKER)["ID"]
+    lab.swarm("node", "update", "--label-add", "disk=ssd", former)
+    lab.docker("swarm", "leave", node=WORKER)
+    lab.join(WORKER, "Worker").check_returncode()
+    wait_for("the former node", lambda: lab.api("GET", f"/nodes/{former}")["Status"]["State"] == "down", 120)
+    wait_for("the end of those tasks", lambda: not lab.containers(*NODES), 60)
+    wait_for("no tasks", lambda: all(t["NodeID"] == former for t in lab.api("GET", "/tasks")), 60)
+    with undisturbed(lab, without=former):
+        before = copies()
+        assert len(lab.nodes()) == len(NODES) + 1
+        for node in NODES:
+            lab.change(node)
+        lab.wait_upgraded()
+    assert sorted(n["Description"]["Hostname"] for n in lab.nodes()) == [f"node{node}" for node in NODES]
+    assert lab.node(WORKER)["Spec"]["Labels"] == {"disk": "ssd"}
+    assert copies() == before
+    for node in 2, 3, WORKER:
+        lab.swarm("service", "scale", "--detach", f"on{node}=1")
+        assert pathlib.Path(inside(lab.wait_running(f"on{node}", 1)[0], "/data/file")).read_text() == f"of {node}"
 
 
 @pytest.mark.parametrize("locked", [True, False])

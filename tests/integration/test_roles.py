@@ -129,6 +129,7 @@ def test_a_manager_that_left_is_removed_by_demoting_it(lab):
     token = lab.api("GET", "/swarm", node=leader)["JoinTokens"]["Manager"]
     back = {"ListenAddr": "0.0.0.0:2377", "AdvertiseAddr": lab.ip(number),
             "RemoteAddrs": [f"{lab.ip(leader)}:2377"], "JoinToken": token}
+    lab.api("POST", "/swarm/new-identity", node=number)  # as after a reinstallation, so the join replaces nothing
     with pytest.raises(ApiError) as e:
         lab.api("POST", "/swarm/join", back, node=number)
     assert "demote and remove that node first" in e.value.message

@@ -164,18 +164,9 @@ def check_project(lab, then):
     frozen.wait_files(lab, [row for row in then["files"] if row[0].startswith("shop_")])
 
 
-def merge_nodes(lab, former, present):
-    """The user removes the former node, and gives the present one the label that it lacks."""
-    node = wait_for("the manager", lambda: lab.api("GET", f"/nodes/{former}"))
-    assert (node["Status"]["State"], node["Spec"]["Labels"]) == ("down", {"disk": "ssd", "rack": "old"})
-    swarm(lab, "node", "rm", former)
-    swarm(lab, "node", "update", "--label-add", "disk=ssd", present)
-
-
 def check_machine_that_joined_twice(lab, then):
     """node2 ends up with one node, which has the labels and the homes of both. then["nodes"] is changed to that."""
     former, present = then["rejoined"]["former"], then["rejoined"]["present"]
-    merge_nodes(lab, former, present)
     frozen.wait_migrated(lab)
     then["nodes"] = [node for node in then["nodes"] if node["ID"] != former]
     assert {node["ID"] for node in lab.nodes()} == {node["ID"] for node in then["nodes"]}

@@ -276,15 +276,6 @@ def test_defaults_of_the_cluster_are_validated_and_kept(lab: Lab) -> None:
     assert not lab.api("GET", "/swarm")["Spec"]["Labels"]
 
 
-def test_list_suggests_removing_the_former_entry_of_a_rejoined_node(lab: Lab) -> None:
-    former = lab.api("GET", "/nodes/node2")["ID"]
-    manager = lab.api("GET", "/nodes/node1")["ManagerStatus"]["Addr"]
-    lab.docker("swarm", "leave", node=2)
-    lab.docker("swarm", "join", "--token", lab.api("GET", "/swarm")["JoinTokens"]["Worker"], manager, node=2)
-    wait_for("the advice", lambda: f'"swarm node rm {former}"' in refusal(lab, "volume", "ls", "--all-nodes"))
-    swarm(lab, "node", "rm", "--force", former)
-
-
 def test_import_replaces_the_copy_of_a_removed_node(lab: Lab, tmp_path: pathlib.Path) -> None:
     start_on_node2(lab, "ledger")
     lab.docker("volume", "create", "standalone", node=2)

@@ -10,6 +10,7 @@
 #include "agent/cluster/worker/sample.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/crypto/machine_proof.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
@@ -152,9 +153,18 @@ static void on_state(void *arg, bool up, const struct sw_err *err)
     member_request_session_up(m);
 }
 
-static void list_restarting(void *arg, Swarm__V1__SessionRequest *request)
+static void complete_request(void *arg, Swarm__V1__SessionRequest *request)
 {
-    worker_list_restarting(((struct member *)arg)->with.worker, request);
+    struct member *m = arg;
+    const uint8_t *node_key = m->identity->sign.public_key;
+    struct sw_err err;
+
+    worker_list_restarting(m->with.worker, request);
+    request->spare = sw_machine_proof_new(&m->machine.spare, node_key);
+    if (machine_identity_load(&m->machine, &err) == 0)
+        request->machine = sw_machine_proof_new(&m->machine.key, node_key);
+    else /* the node's certificate suffices for a session */
+        log_warn("cannot prove the identity of this machine: %s", err.msg);
 }
 
 static void on_refused(void *arg, const struct sw_err *err)
@@ -209,7 +219,7 @@ void member_active_new_session(struct member *m)
         .loop = m->o.loop,
         .identity = identity,
         .describe = describe_node,
-        .list_restarting = list_restarting,
+        .complete_request = complete_request,
         .on_down = on_down,
         .tables = { on_network, on_keys, peers_on_node_list, on_synced },
         .on_acknowledge = on_acknowledge,

@@ -194,7 +194,8 @@ Swarm__V1__NodeDescription *describe_node(void *arg)
     d->ports_at_start = true;
     d->ipv6 = access("/proc/sys/net/ipv6", F_OK) == 0;
     d->release = SW_RELEASE;
-    d->machine_id = member_files_machine_id(&m->files);
+    if (machine_identity_load(&m->machine, &(struct sw_err){}) == 0) /* logged with each session */
+        d->machine_id = m->machine.asserted_id;
     if (node != NULL) {
         address_host(node->advertise_addr, host, sizeof(host));
         address_join(host, address_peer_port(node), peer, sizeof(peer));

@@ -206,9 +206,13 @@ void duplicate_refuse(void *arg, const Swarm__V1__Machine *first)
 {
     struct member *m = arg;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Machine *own = this_machine(m);
+    struct sw_err err;
 
     if (member_is_duplicate(m) || machine_equal(own, first))
         return;
+    /* Otherwise its next join would replace the other machine, if that happens to be off. */
+    if (machine_identity_renew(&m->machine, &err) < 0)
+        log_error("cannot give this machine an identity of its own: %s", err.msg);
     m->node->duplicate_of = pb_clone(first);
     save(m);
     m->state = MEMBER_INACTIVE;

@@ -4,6 +4,7 @@
  * The machine that is already active keeps the identity and reports a problem. The second one is
  * refused: it removes its tasks, and runs neither a session nor Raft. That is stored in node.pb,
  * because the machine would otherwise take over with old data when the first one next reboots.
+ * It also takes a new machine key (machine_identity.h), so that it joins as another machine.
  *
  * The second machine learns of the first from the leader (manager/dispatcher/admission.h), or by
  * calling the address that the node had before. The latter needs no leader, comes before its manager

@@ -11,17 +11,15 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/base/parse.h"
 #include "common/crypto/seal.h"
 #include "common/crypto/secret.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define NODE_FILE_MAX    (1u << 20)
-#define MACHINE_ID_CHARS 16
-#define SEALED_VERSION   100
-#define SEALED_PURPOSE   "swarm/v1 node identity"
+#define NODE_FILE_MAX  (1u << 20)
+#define SEALED_VERSION 100
+#define SEALED_PURPOSE "swarm/v1 node identity"
 
 static void path_of(const char *dir, const char *name, char out[512])
 {
@@ -123,29 +121,6 @@ int member_files_save(const struct member_files *f, const struct sw_identity *id
         return r;
     path_of(f->dir, "identity.pb", path);
     return f->sealed ? write_sealed(f, id, path, err) : sw_identity_save(id, path, err);
-}
-
-uint64_t member_files_machine_id(struct member_files *f)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf stored = SW_BUF_INIT;
-    char path[512];
-    char text[MACHINE_ID_CHARS + 1];
-    struct sw_err err;
-
-    if (f->machine_id != 0)
-        return f->machine_id;
-    path_of(f->dir, "machine-id", path);
-    if (sw_file_read(path, MACHINE_ID_CHARS + 1, &stored, &err) == 0 &&
-        strspn(sw_buf_str(&stored), "0123456789abcdef") == MACHINE_ID_CHARS)
-        (void)sw_uint_scan(&(const char *){ sw_buf_str(&stored) }, 16, &f->machine_id);
-    if (f->machine_id != 0)
-        return f->machine_id;
-    while (f->machine_id == 0)
-        sw_random(&f->machine_id, sizeof(f->machine_id));
-    (void)snprintf(text, sizeof(text), "%016llx", (unsigned long long)f->machine_id);
-    if (sw_file_write(path, text, MACHINE_ID_CHARS, 0644, &err) < 0)
-        log_warn("cannot store the machine id, so it will change at the next restart: %s", err.msg);
-    return f->machine_id;
 }
 
 void member_files_remove(const struct member_files *f)

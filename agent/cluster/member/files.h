@@ -19,7 +19,6 @@ struct member_files {
     struct sw_id node_id; /* the unencrypted node ID in a sealed identity.pb */
     uint64_t lock;        /* fingerprint of the current unlock key; 0: none, or not known yet */
     uint64_t made_under;  /* @lock when the node's keys were generated; stored in identity.pb */
-    uint64_t machine_id;  /* 0: not read yet */
 };
 
 /** member_files_exposed() - true if the sealed keys were once on disk unencrypted or under an
@@ -48,14 +47,6 @@ static inline bool member_files_exposed(const struct member_files *f)
  * atomically. Return: 0; -errno. */
 [[nodiscard]] int member_files_save(const struct member_files *f, const struct sw_identity *id,
                                     const Swarm__V1__NodeFile *node, struct sw_err *err);
-/**
- * member_files_machine_id() - NodeDescription.machine_id, from the file machine-id, which outlasts a leave
- *
- * A missing or invalid file is created. Call it only when the node is in a swarm or enters one, so that the clones of
- * a machine with swarmd installed get different IDs. An error is logged, and the ID then lasts until swarmd exits.
- * Return: never 0.
- */
-uint64_t member_files_machine_id(struct member_files *f);
 /** member_files_remove() - remove both files. Errors are logged. */
 void member_files_remove(const struct member_files *f);
 /** member_remove_tree() - remove a directory recursively, at most 16 levels deep, without following

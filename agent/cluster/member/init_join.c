@@ -107,7 +107,9 @@ static void enter(struct member *m)
 {
     struct sw_err err;
 
-    if (member_files_save(&m->files, m->identity, m->node, &err) < 0 ||
+    if (machine_identity_load(&m->machine, &err) < 0 ||
+        machine_identity_note_member(&m->machine, &err) < 0 ||
+        member_files_save(&m->files, m->identity, m->node, &err) < 0 ||
         member_active_begin(m, &err) < 0) {
         m->state = MEMBER_ENTERING;
         manager_process_end(m->manager, NULL);
@@ -296,11 +298,13 @@ static void try_next(struct member *m, const struct sw_err *last)
     if (m->member_request.next_remote == m->member_request.n_remotes ||
         (m->member_request.next_remote > 0 &&
          (last->code == SW_E_INVALID || last->code == SW_E_PERMISSION ||
-          last->code == SW_E_CRYPTO))) {
+          last->code == SW_E_CRYPTO || last->code == SW_E_SEQUENCE))) {
         fail_request(m, &err);
         return;
     }
     o.manager = m->member_request.remotes[m->member_request.next_remote++];
+    o.machine_key = &m->machine.key;
+    o.is_copy = m->machine.is_copy;
     o.availability = m->member_request.request->availability;
     o.description = m->member_request.request->description;
     if (join_start(&m->member_request.join, &o, &err) < 0)
@@ -349,12 +353,24 @@ static int begin_join(struct member *m, const json_t *body, struct sw_err *err)
         r = fill_advertise(m, err);
     if (r == 0)
         r = address_fill_data(m->member_request.entering, body, err);
+    if (r == 0)
+        r = machine_identity_load(&m->machine, err);
     if (r < 0)
         return r;
     m->member_request.request->description = describe_node(m);
     (void)sw_err_set(err, SW_E_UNAVAILABLE, "no manager answered");
     try_next(m, err);
     return 0;
+}
+
+int member_renew_machine(struct member *m, struct sw_err *err)
+{
+    if (member_active_belongs(m))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "this node is part of a swarm: run \"swarm leave\" first");
+    if (enter_check(m, err) < 0)
+        return err->code;
+    return machine_identity_renew(&m->machine, err);
 }
 
 /* No manager at the given addresses has accepted this node: return to the known ones. */

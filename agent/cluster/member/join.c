@@ -6,23 +6,32 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/crypto/machine_proof.h"
 #include "common/crypto/secret.h"
+#include "common/io/timer.h"
 #include "common/rpc/rpc.h"
 #include "proto/pb.h"
 
 #define DIAL_MS 5000
 #define ASK_MS  8000
 
+/* Together longer than a new leader takes to declare a node down, and shorter than a connection without a certificate lasts. */
+static constexpr uint64_t AGAIN_MS = 250;
+static constexpr int64_t REPEAT_NS = 40 * SW_NS_PER_S;
+
 struct join {
     struct join_options o;
     struct sw_rpc_conn *conn;
     struct sw_identity *keys; /* without certificate */
     Swarm__V1__JoinRequest *request;
+    struct sw_timer again;
+    int64_t repeat_until_ns; /* monotonic */
     bool over; /* finished: ignore the call that fails when its connection is closed */
 };
 
 static void join_free(struct join *j)
 {
+    sw_timer_fini(&j->again);
     if (j->request != NULL)
         sw_wipe(j->request->token_secret, strlen(j->request->token_secret));
     pb_free(j->request);
@@ -68,6 +77,10 @@ static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *err,
 
     if (j->over)
         return;
+    if (err != NULL && err->code == SW_E_SEQUENCE && sw_mono_ns() < j->repeat_until_ns) {
+        sw_timer_start(&j->again, AGAIN_MS);
+        return;
+    }
     if (err != NULL) {
         local = *err;
         finish(j, NULL, NULL, &local);
@@ -79,7 +92,7 @@ static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *err,
     finish(j, id, r == 0 ? reply : NULL, &local);
 }
 
-static void on_up(struct sw_rpc_conn *conn, void *arg)
+static void ask(void *arg)
 {
     struct join *j = arg;
     struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_JOIN,
@@ -89,8 +102,14 @@ static void on_up(struct sw_rpc_conn *conn, void *arg)
                                 .arg = j };
     struct sw_err err;
 
-    if (sw_rpc_call(conn, &call, &err) < 0)
+    j->request->made_ns = (uint64_t)sw_now_ns();
+    if (sw_rpc_call(j->conn, &call, &err) < 0)
         finish(j, NULL, NULL, &err);
+}
+
+static void on_up(struct sw_rpc_conn *, void *arg)
+{
+    ask(arg);
 }
 
 static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *arg)
@@ -117,6 +136,8 @@ static int make_request(struct join *j, const struct sw_token *token, struct sw_
     sw_base36(token->secret, sizeof(token->secret), secret, SW_ID_CHARS);
     j->request = pb_new(&swarm__v1__join_request__descriptor);
     j->request->availability = j->o.availability;
+    j->request->machine = sw_machine_proof_new(j->o.machine_key, j->keys->sign.public_key);
+    j->request->is_copy = j->o.is_copy;
     if (j->o.description != NULL)
         j->request->description = pb_clone(j->o.description);
     pb_set_string(&j->request->token_secret, secret);
@@ -143,6 +164,8 @@ int join_start(struct join **out, const struct join_options *o, struct sw_err *e
     int r;
 
     j->o = *o;
+    j->repeat_until_ns = sw_mono_ns() + REPEAT_NS;
+    sw_timer_init(&j->again, o->loop, ask, j);
     r = sw_token_parse(o->token, &token, err);
     if (r == 0)
         r = make_request(j, &token, err);

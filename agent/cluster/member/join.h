@@ -4,6 +4,7 @@
  *   DIALING --server checked against the token--> ASKING --certificate--> done(0)
  *      \--------- error, deadline, cancel ----------\--> done(error)
  *
+ * While the leader cannot tell whether the machine's former node still runs, ASKING is repeated.
  * Nothing is written anywhere: the caller keeps the identity or forgets it. One loop thread. */
 #ifndef SWARM_AGENT_CLUSTER_MEMBER_JOIN_H
 #define SWARM_AGENT_CLUSTER_MEMBER_JOIN_H
@@ -20,6 +21,8 @@ struct join_options {
     const char *token;                             /* text; copied, wiped */
     const Swarm__V1__NodeDescription *description; /* copied */
     Swarm__V1__NodeAvailability availability;
+    const struct sw_sign_key *machine_key; /* borrowed for join_start() */
+    bool is_copy;                          /* see machine_identity.h */
     /** done() - exactly once, never inside join_start(). @identity: returned, one reference.
      * @reply: borrowed: who the managers are. @err: code 0 on success. The join is freed after it.
      */

@@ -85,6 +85,7 @@ int member_new(struct member **out, const struct member_options *o, struct sw_er
         sw_free(m);
         return r;
     }
+    machine_identity_init(&m->machine, o->state_dir);
     *out = m;
     return 0;
 }
@@ -186,6 +187,7 @@ void member_free(struct member *m)
     sw_identity_unref(m->identity);
     pb_free(m->node);
     sw_free(m->kept_dir);
+    machine_identity_fini(&m->machine);
     sw_free(m);
 }
 

@@ -117,6 +117,9 @@ typedef void member_answer(void *arg, const char *text, const struct sw_err *err
 
 void member_init(struct member *m, const json_t *body, member_answer *answer, void *arg);
 void member_join(struct member *m, const json_t *body, member_answer *answer, void *arg);
+/** member_renew_machine() - this machine is a copy of another one: give it an identity of its own for its next join.
+ * Return: 0; SW_E_PRECONDITION in a swarm; SW_E_UNAVAILABLE during another request; -errno. */
+[[nodiscard]] int member_renew_machine(struct member *m, struct sw_err *err);
 
 struct member_backup { /* all borrowed for the call */
     const void *file;  /* format: common/crypto/backup.h */

@@ -21,6 +21,7 @@
 #include "agent/cluster/member/duplicate.h"
 #include "agent/cluster/member/files.h"
 #include "agent/cluster/member/join.h"
+#include "agent/cluster/member/machine_identity.h"
 #include "agent/cluster/member/manager_process.h"
 #include "agent/cluster/member/member.h"
 #include "agent/cluster/member/topic.h"
@@ -88,6 +89,7 @@ struct member {
     char *kept_dir;         /* NULL if it could not be created */
 
     struct member_files files;
+    struct machine_identity machine;
     struct sw_identity *identity; /* NULL outside a swarm, or while sealed */
     Swarm__V1__NodeFile *node;    /* NULL outside a swarm */
     struct manager_process *manager;

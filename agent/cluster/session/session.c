@@ -436,8 +436,8 @@ static int open_stream(struct session *s, struct sw_err *err)
     req->names = names_now(s);
     if (s->o.boot_id != NULL)
         pb_set_string(&req->machine_boot_id, s->o.boot_id);
-    if (s->o.list_restarting != NULL)
-        s->o.list_restarting(s->o.arg, req);
+    if (s->o.complete_request != NULL)
+        s->o.complete_request(s->o.arg, req);
     for (size_t i = 0; s->keys != NULL && i < s->keys->n_keys; i++)
         pb_add(&req->n_data_keys, &req->data_keys, pb_clone(s->keys->keys[i]));
     req->installed_epoch = s->keys != NULL ? s->keys->installed_epoch : 0;

@@ -25,8 +25,8 @@ struct session_options {
     struct sw_identity *(*identity)(void *arg);
     /** describe() - this node as of now; returned, pb_free(). NULL: memory is gone. */
     Swarm__V1__NodeDescription *(*describe)(void *arg);
-    /** list_restarting() - fill in SessionRequest.restarting for a new session. May be NULL. */
-    void (*list_restarting)(void *arg, Swarm__V1__SessionRequest *request);
+    /** complete_request() - fill in `restarting`, `machine` and `spare` for a new session. May be NULL. */
+    void (*complete_request)(void *arg, Swarm__V1__SessionRequest *request);
     /** on_down() - the leader's message, in order; borrowed. Assignments come in slices of a few
      * tasks, one per turn of the loop (task_receiver.h), and the first of a session is complete.
      * Its tables go to @tables first. */

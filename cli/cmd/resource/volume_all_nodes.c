@@ -164,31 +164,6 @@ static void add_rows(json_t *rows, const json_t *nodes, const json_t *copies,
     json_array_extend(rows, lost);
 }
 
-/* A machine that leaves and joins again gets a new ID. Its former entry lists the same volumes. */
-static void warn_of_rejoins(const struct cli *cli, json_t *nodes)
-{
-    json_auto_t *answered = json_object();
-    json_t *node;
-    size_t i;
-
-    json_array_foreach(nodes, i, node)
-    {
-        if (all_nodes_answered(node))
-            json_object_set(answered, js_str(node, "Hostname"), json_true());
-    }
-    json_array_foreach(nodes, i, node)
-    {
-        if (all_nodes_answered(node) || json_object_get(answered, js_str(node, "Hostname")) == NULL)
-            continue;
-        js_set(node, "Warnings",
-               json_pack(
-                   "[o]",
-                   json_sprintf("another node has this hostname; if the machine has joined again, "
-                                "its volumes are listed twice until you run \"%s node rm %s\"",
-                                cli->program, js_str(node, "ID"))));
-    }
-}
-
 /* Other output is used by scripts that export each listed volume, so it has no unavailable copies. */
 static bool shows_state(const struct args *args)
 {
@@ -271,8 +246,6 @@ int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err 
     add_rows(rows, nodes, copies, &selection);
     if (add_replicated(cli, rows, &selection, err) < 0 || sw_patterns_check(names, err) < 0)
         return err->code;
-    if (copies != NULL)
-        warn_of_rejoins(cli, nodes);
     if (copies != NULL && snapshot_add_ages(cli, rows))
         t = &with_backups;
     return cmd_table(t, rows, args, err) < 0 ? err->code : all_nodes_report(nodes);

@@ -267,6 +267,19 @@ static int run_leave(struct cli *cli, const struct args *args, struct sw_err *er
     return 0;
 }
 
+static int run_new_identity(struct cli *cli, const struct args *, struct sw_err *err)
+{
+    if (cli_call(cli, "POST", "/swarm/new-identity", nullptr, nullptr, err) < 0)
+        return err->code;
+    printf("This machine has a new identity, and joins as a node of its own.\n"
+           "Its volumes stay on its disk. Those that have a home in the swarm become diverged "
+           "copies,\n"
+           "which no task uses or waits for. To avoid that, remove them with \"%s volume rm\" "
+           "first.\n",
+           cli->program);
+    return 0;
+}
+
 /* Sets the cluster's label @key from the option of the same name. An empty value removes it. */
 static int set_volume_default(struct cli *cli, json_t *cluster, const struct args *args,
                               const char *key, struct sw_err *err)
@@ -453,6 +466,12 @@ const struct command cmd_swarm[] = {
       .summary = "Leave the swarm",
       .options = leave_options,
       .run = run_leave },
+    { .name = "new-identity",
+      .usage = "",
+      .summary = "Let a copy of a machine join as a node of its own",
+      .more = "A machine that joins again replaces its former node. A copy of its disk has the\n"
+              "same identity, and is refused while the original runs. Run this on the copy.",
+      .run = run_new_identity },
     { .name = "restore",
       .usage = "[OPTIONS] FILE|-",
       .summary = "Restore a swarm from a backup, with this node as its only manager",

@@ -8,9 +8,9 @@
 #include "common/rules/name.h"
 #include "manager/api/control/submit.h"
 #include "manager/https/certs/exposure.h"
-#include "manager/trust/ca/cert_status.h"
 #include "manager/view/each.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/node/removal.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
@@ -165,26 +165,6 @@ int control_node_reboot(struct control *c, const char *what, Swarm__V1__NodeRebo
     return control_change(c, plan != NULL ? &planning : &ending, what, plan, done, arg, err);
 }
 
-/* Its tasks that did not end are orphaned in the same transaction, or, when they are
- * too many for one, in those before. */
-static void orphan_tasks(struct txn *x, const struct view_node *n)
-{
-    node_each_task(t, n)
-    {
-        Swarm__V1__TaskStatus *s;
-
-        if (t->t->status == NULL || t->t->status->state > SWARM__V1__TASK_STATE__TASK_RUNNING)
-            continue;
-        s = pb_clone(t->t->status);
-        s->state = SWARM__V1__TASK_STATE__TASK_ORPHANED;
-        s->timestamp_ns = (uint64_t)sw_now_ns();
-        s->applied_ns = s->timestamp_ns;
-        pb_set_string(&s->message, "node was removed");
-        txn_task_status(x, t->o->key, s);
-        txn_mark(x); /* thousands of tasks do not fit into one entry of the log */
-    }
-}
-
 static int check_worker(const struct view_object *o, struct sw_err *err)
 {
     const Swarm__V1__Node *n = o->msg;
@@ -203,9 +183,7 @@ static int drop(struct control *c, void *op, const struct view_object *o, struct
 {
     (void)op;
     (void)err;
-    orphan_tasks(x, view_as_node(o));
-    cert_status_revoke(c->view, o->msg, sw_now_ns(), x);
-    txn_delete(x, VIEW_NODE, o->msg);
+    node_remove(x, c->view, view_as_node(o), sw_now_ns());
     return 0;
 }
 

@@ -104,21 +104,11 @@ static void list(struct http_request *req, void *arg)
 
 enum find_flag {
     FIND_LOOSELY = 1, /* see api_find_node() */
-    /* A node that leaves and joins again leaves a node with the same hostname behind. With this
+    /* A machine that was reinstalled has the hostname of its former node. With this
      * flag, workers that are down count only if no other node has the hostname. A manager always
      * counts, because "node demote" is probably meant for the one that is down. */
     FIND_PREFER_UP = 2,
 };
-
-/* A join that was repeated leaves a node that never has a session, and so is never declared down. */
-static bool is_replaced_by(const Swarm__V1__Node *n, const Swarm__V1__Node *later)
-{
-    return node_state(n) == SWARM__V1__NODE_STATE__NODE_UNKNOWN &&
-           n->spec->desired_role != SWARM__V1__NODE_ROLE__MANAGER &&
-           n->meta->key < later->meta->key && n->description != NULL &&
-           later->description != NULL && n->description->machine_id != 0 &&
-           n->description->machine_id == later->description->machine_id;
-}
 
 /* By id, given name, hostname (unless several have it), prefix of an id. */
 static int find_node(const struct view *v, const char *what, unsigned flags,
@@ -144,8 +134,8 @@ static int find_node(const struct view *v, const char *what, unsigned flags,
         n_any++;
         ambiguous |=
             node_is_down(n->n) && n->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER;
-        if (!node_is_down(n->n) && (up == NULL || !is_replaced_by(n->n, up->msg))) {
-            n_up += up == NULL || !is_replaced_by(up->msg, n->n);
+        if (!node_is_down(n->n)) {
+            n_up++;
             up = o;
         }
     }

@@ -210,7 +210,7 @@ static void convert_resource(struct conversion *c, const struct view_object *o)
     else if (r->type == RESOURCE_FLOATING_ADDRESS)
         reset_address(c, r);
     else if (r->type == RESOURCE_BACKUP_STATUS || r->type == RESOURCE_BACKUP_VOLUME ||
-             r->type == RESOURCE_VOLUME_RESTORE)
+             r->type == RESOURCE_VOLUME_RESTORE || r->type == RESOURCE_MACHINE)
         resource_delete(c->txn, r);
 }
 

@@ -17,8 +17,6 @@
 
 /* The leader marks a disconnected node as down after 90 s, but a new leader begins that time again. */
 #define DISCONNECTED_MS 300000
-/* A node is marked as down within this time. One that has joined earlier ran beside it. */
-#define NOTICED_NS ((uint64_t)DISCONNECTED_MS * SW_NS_PER_MS)
 
 static bool has_left(const Swarm__V1__Node *n)
 {
@@ -114,58 +112,14 @@ static void add_reported(json_t *list, const struct view_node *n)
 
 /* ---- a node that is not there ----------------------------------------------------------------- */
 
-/* Return: a newer node of the same machine, or NULL. Hostnames alone are not unique, and an address may
- * be that of a NAT gateway. */
-static const struct view_node *successor_of(const struct view *v, const struct view_node *old)
-{
-    const char *hostname = node_hostname(old->n);
-
-    for (const struct sw_list *l = old->o->link.next; l != view_list(v, VIEW_NODE); l = l->next) {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
-
-        if (n->n->status != NULL && hostname[0] != '\0' &&
-            strcmp(node_hostname(n->n), hostname) == 0 &&
-            strcmp(n->n->status->addr, old->n->status->addr) == 0 &&
-            (has_left(old->n) || n->n->meta->created_ns + NOTICED_NS >= old->n->status->since_ns))
-            return n;
-    }
-    return NULL;
-}
-
-/* Return: true if @now lacks a label of @old. The keys of those labels are then appended to @text.
- * Their values are not, because the visualizer needs no login. */
-static bool describe_lost_labels(const struct view_node *old, const struct view_node *now,
-                                 struct sw_buf *text)
-{
-    const Swarm__V1__Annotations *had = view_annotations(VIEW_NODE, old->n);
-    const Swarm__V1__Annotations *has = view_annotations(VIEW_NODE, now->n);
-    bool lost = false;
-
-    for (size_t i = 0; had != NULL && i < had->n_labels; i++) {
-        if (view_label(has, had->labels[i]->key) != NULL)
-            continue;
-        sw_buf_printf(text, "%s%s", lost ? ", " : ", which lacks the labels ", had->labels[i]->key);
-        lost = true;
-    }
-    return lost;
-}
-
-static json_t *add_left(json_t *list, const struct view_node *n, const struct view_node *successor,
-                        bool *is_expected)
+static json_t *add_left(json_t *list, const struct view_node *n)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    bool lost_labels = false;
 
-    if (successor != NULL) {
-        sw_buf_printf(&text, "it has joined again as %s", successor->o->id);
-        lost_labels = describe_lost_labels(n, successor, &text);
-        sw_buf_puts(&text, "; ");
-    }
-    sw_buf_puts(&text, "remove its old entry with ");
+    sw_buf_puts(&text, "let it join again, or remove its entry with ");
     if (n->n->manager != NULL)
         sw_buf_printf(&text, "\"swarm node demote %s\" and ", n->o->id);
     sw_buf_printf(&text, "\"swarm node rm %s\"", n->o->id);
-    *is_expected = !lost_labels && n->n->manager == NULL;
     return add(list, "node-left", n, n->n->status->since_ns, sw_buf_str(&text));
 }
 
@@ -181,17 +135,16 @@ static bool has_wanted_task(const struct view_node *n)
     return false;
 }
 
-json_t *nodes_examine(const struct view *v, const struct view_node *n, json_t *list, int64_t now_ms,
-                      int64_t *due_ms)
+json_t *nodes_examine(const struct view_node *n, json_t *list, int64_t now_ms, int64_t *due_ms)
 {
     const Swarm__V1__NodeStatus *status = n->n->status;
     bool is_down = node_is_down(n->n);
-    const struct view_node *successor = is_down || has_left(n->n) ? successor_of(v, n) : NULL;
     bool is_expected;
     json_t *j;
 
-    if (successor != NULL || has_left(n->n)) {
-        j = add_left(list, n, successor, &is_expected);
+    if (has_left(n->n)) {
+        j = add_left(list, n);
+        is_expected = n->n->manager == NULL;
     } else if (is_down) {
         j = add(list, "down", n, status->since_ns, status->message);
         is_expected = node_is_drained(n->n) && !has_wanted_task(n);

@@ -19,11 +19,10 @@ const Swarm__V1__NodeProblem *nodes_worst_general(const Swarm__V1__Node *n);
  * nodes_examine() - append the problems of @n to @list
  * @due_ms: lowered to the time at which they change by themselves
  *
- * For a node that is down, the time is proportional to the number of nodes and of its tasks.
+ * For a node that is down, the time is proportional to the number of its tasks.
  * Return: the problem which says that @n is down or has left, if it is down; borrowed from @list.
  * Otherwise NULL.
  */
-json_t *nodes_examine(const struct view *v, const struct view_node *n, json_t *list, int64_t now_ms,
-                      int64_t *due_ms);
+json_t *nodes_examine(const struct view_node *n, json_t *list, int64_t now_ms, int64_t *due_ms);
 
 #endif

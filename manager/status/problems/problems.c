@@ -196,7 +196,7 @@ static void forget_nodes(struct problems *p)
 
 static void add_node(struct problems *p, const struct view_node *n)
 {
-    json_t *j = nodes_examine(p->view, n, p->of_nodes, p->now_ms, &p->nodes_due_ms);
+    json_t *j = nodes_examine(n, p->of_nodes, p->now_ms, &p->nodes_due_ms);
     struct down_node *d;
 
     p->steps += PROBLEM_STEPS;
@@ -616,17 +616,11 @@ static void mark_ports(struct problems *p, const Swarm__V1__Node *before,
 static void node_changed(struct problems *p, const Swarm__V1__Node *before,
                          const Swarm__V1__Node *after)
 {
-    const bool is_new_to_others = before == NULL || after == NULL ||
-                                  nodes_spec_differs(before, after) ||
-                                  (before->status != NULL ? before->status->since_ns : 0) !=
-                                      (after->status != NULL ? after->status->since_ns : 0);
     const char *service;
     struct finding *f;
 
-    /* A node that is down may have joined again as this one. */
     if (nodes_has_problem(before) || nodes_has_problem(after) ||
-        !pb_equal(before != NULL ? before->reboot : NULL, after != NULL ? after->reboot : NULL) ||
-        (p->n_down > 0 && is_new_to_others))
+        !pb_equal(before != NULL ? before->reboot : NULL, after != NULL ? after->reboot : NULL))
         mark_nodes(p);
     if (before == NULL || after == NULL ||
         (node_is_down(before) == node_is_down(after) && before->spec_base == after->spec_base))

@@ -374,7 +374,7 @@ int plan_check_group(const struct move_plan *p, uint64_t target, struct sw_err *
             return sw_err_set(err, SW_E_PRECONDITION,
                               "the copy of volume %s on %s is not the current one", name,
                               node_hostname(p->source->n));
-        /* The entry of a machine that has joined again stays with its former node until that is down. */
+        /* The tracker has yet to read the node's report. */
         if (copy == NULL && !folder_is_name(name) && local_volume_on(p->source, name) != NULL &&
             volume_has_current_copy(record))
             return sw_err_set(err, SW_E_CONFLICT, "the copy of volume %s on %s is not recorded yet",
@@ -498,9 +498,6 @@ static int check_existing(const struct move_plan *p, const struct view_node *tar
     const Swarm__V1__VolumeCopy *copy =
         p->has_other_copies ? volume_copy_on(volume_record(p->view, name), target->o->key) : NULL;
 
-    if (p->has_other_copies && volume_copy_of_former_node(volume_record(p->view, name), target))
-        return sw_err_set(err, SW_E_CONFLICT, "the copy of volume %s on %s is not recorded yet",
-                          name, node_hostname(target->n));
     if (there == NULL && (copy == NULL || !copy->has_data))
         return 0;
     if (copy != NULL && p->n_users > 0 && p->users[0]->service != NULL &&

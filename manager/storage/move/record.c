@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "manager/view/node/machine.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
@@ -114,9 +115,11 @@ static void fill(Swarm__V1__VolumeMove *move, const struct move_plan *p,
 {
     pb_set_string(&move->source_hostname, node_hostname(p->source->n));
     move->source = p->source->o->key;
+    move->source_machine = node_machine(p->source->n);
     move->pause_limit_ns = VOLUME_MOVE_PAUSE_NS + plan_stop_grace_ns(p);
     if (target != NULL) {
         move->target = target->o->key;
+        move->target_machine = node_machine(target->n);
         pb_set_string(&move->target_hostname, node_hostname(target->n));
     }
     for (size_t i = 0; i < p->n_volumes; i++)

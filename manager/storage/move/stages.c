@@ -319,7 +319,7 @@ static bool was_installed(const struct move *m)
     for (size_t i = 0; i < m->record->n_volumes; i++) {
         const Swarm__V1__VolumeCopy *moved =
             transfer_copy_of_node(volume_record(m->s->view, m->record->volumes[i]),
-                                  m->record->target, m->record->target_hostname);
+                                  m->record->target, m->record->target_machine);
 
         if (moved == NULL || view_node(m->s->view, moved->node) == NULL || !moved->listed ||
             moved->last_move != m->record->id)

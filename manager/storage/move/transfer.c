@@ -54,15 +54,15 @@ void transfer_commit(const struct view *v, const Swarm__V1__VolumeMove *move, in
 }
 
 Swarm__V1__VolumeCopy *transfer_copy_of_node(const Swarm__V1__Volume *record, uint64_t node,
-                                             const char *hostname)
+                                             uint64_t machine)
 {
     Swarm__V1__VolumeCopy *found = volume_copy_on(record, node);
 
     for (size_t i = 0; found == NULL && record != NULL && i < record->n_copies; i++) {
         Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        if (copy->node == 0 ? copy->former_node == node
-                            : copy->node > node && strcmp(copy->hostname, hostname) == 0)
+        if ((copy->node == 0 && copy->former_node == node) ||
+            (machine != 0 && (copy->machine == machine || copy->machine_id == machine)))
             found = copy;
     }
     return found;
@@ -84,9 +84,9 @@ void transfer_undo(const struct view *v, const Swarm__V1__VolumeMove *move, int6
     for (size_t i = 0; i < move->n_volumes; i++) {
         Swarm__V1__Volume *record = edit(v, move->volumes[i], x);
         Swarm__V1__VolumeCopy *source =
-            transfer_copy_of_node(record, move->source, move->source_hostname);
+            transfer_copy_of_node(record, move->source, move->source_machine);
         Swarm__V1__VolumeCopy *target =
-            transfer_copy_of_node(record, move->target, move->target_hostname);
+            transfer_copy_of_node(record, move->target, move->target_machine);
         bool is_used;
 
         if (source == NULL || target == NULL || source == target || target->last_move != move->id)

@@ -18,6 +18,6 @@ void transfer_undo(const struct view *v, const Swarm__V1__VolumeMove *move, int6
 /** transfer_copy_of_node() - the copy in @record (may be NULL) that was on @node, which may be lost or have joined
  * again; or NULL. */
 Swarm__V1__VolumeCopy *transfer_copy_of_node(const Swarm__V1__Volume *record, uint64_t node,
-                                             const char *hostname);
+                                             uint64_t machine);
 
 #endif

@@ -10,7 +10,7 @@
 #include "manager/storage/replication/loop.h"
 #include "manager/storage/replication/request.h"
 #include "manager/view/each.h"
-#include "manager/view/node/release.h"
+#include "manager/view/node/machine.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/view/slot_mount.h"
@@ -44,11 +44,10 @@ Swarm__V1__ReplicatedVolume *review_new_record(const struct view *v, uint64_t si
                                                Swarm__V1__Label *const *labels, size_t n_labels)
 {
     Swarm__V1__ReplicatedVolume *record = pb_new(&swarm__v1__replicated_volume__descriptor);
-    struct sw_err ignored; /* a leader of the previous release would let the volume become full */
 
     record->config = pb_new(&swarm__v1__replica_config__descriptor);
     record->size_bytes = size_bytes != 0 ? size_bytes : REPLICATED_DEFAULT_BYTES;
-    record->grows = size_bytes == 0 && release_check(v, "growth", &ignored) == 0;
+    record->grows = size_bytes == 0;
     record->restored_ns = view_cluster(v)->restored_ns;
     pb_set_string(&record->unavailable, SW_TASK_REPLICA_CREATING);
     record->unavailable_reason = SW_REASON_REPLICA_PLANNED;
@@ -263,27 +262,35 @@ static bool create_for_orphan(struct replicator *r, struct tracked_volume *volum
     return true;
 }
 
-/* A machine that has left and joined again has a new key. Return: true if *@member was replaced. */
-static bool follow_rejoin(const struct review *w, uint64_t *member)
+/* After "node rm" or a restore, only a copy's own record says which node it was on. */
+static const struct view_node *find_copy_of(const struct review *w, uint64_t member)
 {
-    const struct view_node *old = view_node(w->r->view, *member);
-
-    if (*member == 0 || !volume_node_is_down(old))
-        return false;
     view_each_node(n, w->r->view)
     {
         const Swarm__V1__ReplicaReport *copy = replicator_copy(w->r, n->o->key, w->record->id);
 
-        /* A clone of the machine's disk has another hostname, or an earlier pairing. */
-        if (copy != NULL && copy->node == *member && !volume_node_is_down(n) &&
+        if (copy != NULL && copy->node == member && !volume_node_is_down(n) &&
             copy->accepted->pairing == w->record->config->pairing &&
-            !replicated_volume_is_member(w->record, n->o->key) &&
-            (old == NULL || strcmp(view_node_name(old), view_node_name(n)) == 0)) {
-            *member = n->o->key;
-            return true;
-        }
+            !replicated_volume_is_member(w->record, n->o->key))
+            return n;
     }
-    return false;
+    return nullptr;
+}
+
+/* A machine that has joined again has a node with a new key. Return: true if *@member was replaced. */
+static bool follow_rejoin(const struct review *w, uint64_t *member)
+{
+    const struct view_node *node;
+
+    if (*member == 0 || view_node(w->r->view, *member) != nullptr)
+        return false;
+    node = node_replacement(w->r->view, *member);
+    if (node == nullptr)
+        node = find_copy_of(w, *member);
+    if (node == nullptr || replicated_volume_is_member(w->record, node->o->key))
+        return false;
+    *member = node->o->key;
+    return true;
 }
 
 struct replica_input review_reports(const struct review *w)

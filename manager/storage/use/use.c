@@ -63,14 +63,7 @@ static bool has_copy(const struct use *u, const char *name)
 static int check_volume(const struct use *u, const char *name, struct sw_err *err)
 {
     const Swarm__V1__NodeVolume *reported = local_volume_on(u->node, name);
-    const Swarm__V1__VolumeCopy *former =
-        volume_copy_of_former_node(volume_batch_get(&u->batch, name), u->node);
 
-    if (former != NULL)
-        return sw_err_set(err, SW_E_CONFLICT,
-                          "%s has joined again, and its former node %s still has %s %s: try again "
-                          "when that node is down or removed",
-                          view_node_name(u->node), former->hostname, folder_noun(name), name);
     if (moving_volume_find(u->batch.view, name, 0) != NULL)
         return sw_err_set(err, SW_E_CONFLICT,
                           "volume %s is being moved: see \"swarm volume moves\"", name);
@@ -244,7 +237,7 @@ static int find_replaced(const struct use *u, const Swarm__V1__Volume *record,
                                  volume_copy_is_unavailable(u->batch.view, home), true };
 
         for (size_t k = 0; home != target && home->n_users > 0 && k < KINDS; k++) {
-            /* A machine that has joined again can be the home of two replicas, one under its former node. */
+            /* Two machines may have one hostname. */
             if (is[k] && (found[k] == NULL || is[UNAVAILABLE]))
                 found[k] = home;
             count[k] += is[k];
@@ -351,7 +344,7 @@ static int switch_volume(struct use *u, const char *name, struct sw_err *err)
     return decide(u, record, target, err);
 }
 
-/* After a rejoin, the former node has the same hostname, and NODE/NAME means the current copy. */
+/* If two machines have one hostname, NODE/NAME means the current copy. */
 static void note_outdated(struct use *u, const Swarm__V1__Volume *record)
 {
     for (size_t i = 0; i < record->n_copies; i++) {

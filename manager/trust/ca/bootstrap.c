@@ -130,6 +130,7 @@ static void clear_history(Swarm__V1__Cluster *c)
         pb_free(c->volume_moves[--c->n_volume_moves]);
     while (c->n_lost_managers > 0)
         sw_free(c->lost_managers[--c->n_lost_managers]);
+    c->n_lost_machines = 0;
     c->restored_ns = c->restored_key = c->leases_known_since_ns = 0;
     if (c->alerts != NULL)
         clear_alerts(c->alerts);

@@ -6,14 +6,17 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/crypto/machine_proof.h"
 #include "common/crypto/secret.h"
 #include "common/log/log.h"
 #include "common/rpc/node_list.h"
 #include "manager/leader/rotation.h"
 #include "manager/trust/ca/cert_status.h"
 #include "manager/trust/ca/subnet_check.h"
+#include "manager/trust/machine/machine.h"
 #include "manager/view/description.h"
 #include "manager/view/node/release.h"
+#include "manager/view/node/removal.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
@@ -116,6 +119,11 @@ static void on_granted(void *arg, uint64_t index, const struct sw_err *err)
             return;
         err = &again;
     }
+    /* Another join has bound the machine first. The joiner asks again, and is then compared with that node. */
+    if (err->code == SW_E_CONFLICT && g->renewal == NULL) {
+        again.code = SW_E_SEQUENCE;
+        err = &again;
+    }
     sw_id_format(&g->node_id, id);
     if (s == NULL) {
         log_info("node=%s went away before it had its certificate", id);
@@ -207,14 +215,18 @@ static Swarm__V1__Node *new_node(const struct grant *g, const Swarm__V1__JoinReq
     n->spec->desired_role = n->role;
     n->spec->availability = req->availability;
     n->spec_base = 1;
+    n->join_made_ns = req->made_ns;
+    if (req->machine != NULL)
+        pb_set_bytes(&n->machine_key, req->machine->key.data, req->machine->key.len);
     return n;
 }
 
 static int admit(struct ca *ca, struct grant *g, const Swarm__V1__JoinRequest *req,
                  const char *addr, struct sw_err *err)
 {
+    const struct machine_join how = { ca->o.view, sw_now_ns(), req->is_copy, ca->o.observe,
+                                      ca->o.arg };
     enum sw_role role = role_of_token(ca, req->token_secret);
-    Swarm__V1__Node *n;
     struct txn *x;
     int r;
 
@@ -233,9 +245,13 @@ static int admit(struct ca *ca, struct grant *g, const Swarm__V1__JoinRequest *r
     r = issue(ca, g, &req->request, role, 1, err);
     if (r < 0)
         return r;
-    n = new_node(g, req, addr);
-    x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
-    g->node_key = txn_create(x, VIEW_NODE, n);
+    if (req->machine != NULL && !sw_machine_proof_is_valid(req->machine, g->cert.public_key))
+        return sw_err_set(err, SW_E_PERMISSION, "the machine has not proved its identity");
+    x = txn_new(proposer_keys(ca->o.proposer), how.now_ns, proposer_random());
+    if (machine_join(&how, new_node(g, req, addr), x, &g->node_key, err) < 0) {
+        txn_free(x);
+        return err->code;
+    }
     return proposer_propose_all(ca->o.proposer, x, on_granted, g, err);
 }
 
@@ -385,12 +401,6 @@ void ca_on_renew(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void
 
 /* ---- a node that leaves or could not join ---------------------------------------------------- */
 
-/* Never had a session: nothing but its join is known of it. */
-static bool was_never_here(const Swarm__V1__Node *n)
-{
-    return n->status == NULL || n->status->since_ns == 0;
-}
-
 static void on_withdrawn(void *arg, uint64_t index, const struct sw_err *err)
 {
     Swarm__V1__Empty empty = SWARM__V1__EMPTY__INIT;
@@ -406,7 +416,7 @@ static void on_withdrawn(void *arg, uint64_t index, const struct sw_err *err)
     sw_free(g);
 }
 
-/* As in Docker, the record stays until "node rm". The lease of the node ends as usual. */
+/* As in Docker, the record stays until "node rm", or until the machine joins again. The lease of the node ends as usual. */
 static int note_leave(struct ca *ca, struct grant *g, const struct view_node *n, struct sw_err *err)
 {
     struct txn *x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
@@ -427,12 +437,11 @@ static int withdraw(struct ca *ca, struct grant *g, struct sw_err *err)
         return sw_err_set(err, SW_E_NO_LEADER, "this manager does not lead");
     if (n == NULL)
         return sw_err_set(err, SW_E_PRECONDITION, "the node is not a member");
-    if (!was_never_here(n->n))
+    if (!node_was_never_here(n->n))
         return note_leave(ca, g, n, err);
     log_info("node=%s could not finish joining: its record goes", n->o->id);
     x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
-    cert_status_revoke(ca->o.view, n->n, sw_now_ns(), x);
-    txn_delete(x, VIEW_NODE, n->n);
+    node_remove(x, ca->o.view, n, sw_now_ns());
     return proposer_propose_all(ca->o.proposer, x, on_withdrawn, g, err);
 }
 

@@ -21,6 +21,8 @@ struct ca_options {
     bool (*is_leader)(void *arg);
     /** managers() - append the managers as known to a list. */
     void (*managers)(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out);
+    /** observe() - what the leader sees of @node now: a mask of enum machine_signs. */
+    unsigned (*observe)(void *arg, const struct view_node *node);
     /** forward() - call a method of the leader. @done as of sw_rpc_call(). Return: 0;
      * SW_E_NO_LEADER. */
     int (*forward)(void *arg, uint32_t method, const ProtobufCMessage *msg,

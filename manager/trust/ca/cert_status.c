@@ -8,10 +8,6 @@
 #include "manager/view/node_index.h"
 #include "proto/pb.h"
 
-/* A revocation is kept this long after the certificate expires, to allow for clock skew. Source:
- * SwarmKit manager/controlapi/cluster.go. */
-#define REVOKED_GRACE_NS (7 * 24 * 3600 * SW_NS_PER_S)
-
 static const Swarm__V1__RootCa *root_ca(const struct view *v)
 {
     const Swarm__V1__Cluster *c = view_cluster(v);
@@ -105,30 +101,6 @@ bool cert_status_must_renew(const struct view *v, const Swarm__V1__Node *n)
 
     return ca != NULL && rotation_is_behind(ca, n->certificate) &&
            (n->certificate->rotate || ca->next_record.len == 0);
-}
-
-void cert_status_revoke(const struct view *v, const Swarm__V1__Node *n, int64_t now_ns,
-                        struct txn *x)
-{
-    Swarm__V1__RemovedNode gone = SWARM__V1__REMOVED_NODE__INIT;
-    const Swarm__V1__Cluster *cluster = view_cluster(v);
-    Swarm__V1__Cluster *c;
-    size_t kept = 0;
-
-    if (cluster == NULL || n->certificate == NULL ||
-        (n->role != SWARM__V1__NODE_ROLE__MANAGER && n->certificate->min_serial == 0))
-        return;
-    c = txn_edit(x, view_object(v, cluster->meta->key));
-    for (size_t i = 0; i < c->n_removed_nodes; i++) {
-        if (c->removed_nodes[i]->until_ns > (uint64_t)now_ns)
-            c->removed_nodes[kept++] = c->removed_nodes[i];
-        else
-            pb_free(c->removed_nodes[i]);
-    }
-    c->n_removed_nodes = kept;
-    gone.node_id = n->meta->id;
-    gone.until_ns = n->certificate->not_after_ns + REVOKED_GRACE_NS;
-    pb_add(&c->n_removed_nodes, &c->removed_nodes, pb_clone(&gone));
 }
 
 static void add_bytes(size_t *n, ProtobufCBinaryData **list, const ProtobufCBinaryData *bytes)

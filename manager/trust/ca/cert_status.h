@@ -30,11 +30,6 @@ void cert_status_note_use(const struct view *v, Swarm__V1__NodeCertificate *c,
                           const struct sw_rpc_peer *peer);
 /** cert_status_must_renew() - true if @n must now get a certificate from the issuing root. */
 bool cert_status_must_renew(const struct view *v, const Swarm__V1__Node *n);
-/** cert_status_revoke() - revoke the certificates of @n, which @x removes. A node that ever had a
- * manager certificate is put on the revocation list until that expires, because nodes accept a
- * manager even if they do not know it. */
-void cert_status_revoke(const struct view *v, const Swarm__V1__Node *n, int64_t now_ns,
-                        struct txn *x);
 
 /** cert_status_entry() - the entry of @n in the node list. It points into @n. */
 Swarm__V1__NodeListEntry cert_status_entry(const Swarm__V1__Node *n);

@@ -59,6 +59,34 @@ def wait_synced(c, percent):
     c.wait_volume(VOLUME, f"is {percent} % synchronized", lambda v: v.get("SyncedPercent", 0) >= percent)
 
 
+# Machines that join again
+
+def join_again(c, node):
+    node.sh("swarm leave")
+    node.sh(f"swarm join --token {c.swarm('join-token', '-q', 'worker')} --advertise-addr {node.address} {THIRD}:2377")
+
+
+@scenario
+def both_machines_join_again(c, db):
+    primary, standby = db.deploy("16M")
+    for node in standby, primary:
+        join_again(c, node)
+        assert len(c.swarm("node", "ls", "--quiet").split()) == 3
+        db.wait_commits()
+        assert set(c.wait_state(VOLUME)) == {primary, standby}
+
+
+@scenario
+def only_current_copy_joins_again_after_its_removal(c, db):
+    primary, standby = db.deploy("16M")
+    standby.cut_power()
+    c.wait_state(VOLUME, "single", primary)
+    db.wait_commits(primary)
+    c.swarm("node", "rm", "--force", primary.name)
+    join_again(c, primary)
+    db.wait_commits(primary)
+
+
 # Flushes
 
 @scenario

@@ -11,8 +11,10 @@
 #include "agent/cluster/worker/sample.h"
 #include "agent/net/netd/netd_client.h"
 #include "common/base/version.h"
+#include "common/crypto/machine_proof.h"
 #include "common/crypto/token.h"
 #include "common/rules/node/release.h"
+#include "proto/machine.h"
 #include "proto/pb.h"
 #include "tests/sim/system/acme.h"
 #include "tests/sim/system/backups.h"
@@ -20,6 +22,7 @@
 #include "tests/sim/system/data_plane.h"
 #include "tests/sim/system/https.h"
 #include "tests/sim/system/loops.h"
+#include "tests/sim/system/recovery.h"
 #include "tests/sim/system/volume/moves.h"
 #include "tests/sim/system/volume/tasks.h"
 #include "tests/sim/system/wrap.h"
@@ -51,7 +54,7 @@ bool agent_has_volume_plugin(const struct node *n)
 Swarm__V1__NodeDescription *agent_describe(void *node)
 {
     Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
-    const struct node *n = node;
+    struct node *n = node;
     const char *const *generic;
     const size_t n_generic = exclusive_resources(n, &generic);
     struct sw_err err;
@@ -67,6 +70,8 @@ Swarm__V1__NodeDescription *agent_describe(void *node)
     d->data_workers = 1;
     d->ports_at_start = true;
     d->release = SW_RELEASE;
+    d->machine_id =
+        machine_of_key((ProtobufCBinaryData){ SW_KEY_BYTES, n->machine_key.public_key });
     (void)pb_set_string(&d->hostname, n->host.name);
     (void)pb_set_string(&d->os, "linux");
     (void)pb_set_string(&d->arch, "x86_64");
@@ -203,15 +208,49 @@ static void on_state(void *arg, bool up, const struct sw_err *err)
     worker_report_all(n->worker);
 }
 
-static void list_restarting(void *arg, Swarm__V1__SessionRequest *request)
+static void complete_request(void *arg, Swarm__V1__SessionRequest *request)
 {
-    worker_list_restarting(((struct node *)arg)->worker, request);
+    const struct node *n = arg;
+
+    worker_list_restarting(n->worker, request);
+    request->machine = sw_machine_proof_new(&n->machine_key, n->identity->sign.public_key);
+    request->spare = sw_machine_proof_new(&n->spare_key, n->identity->sign.public_key);
 }
 
+static void renew_machine(struct node *n)
+{
+    sim_note("the machine gets a new identity");
+    n->machine_key = n->spare_key;
+    n->is_copy = true;
+    sw_sign_key_make(&n->spare_key);
+}
+
+static void on_rejoin(void *arg)
+{
+    struct node *n = arg;
+
+    if (n->identity != nullptr && node_object(n) == nullptr)
+        recovery_rejoin(n);
+}
+
+/* The operator follows the advice of the error. */
 static void on_refused(void *arg, const struct sw_err *err)
 {
-    (void)arg;
+    struct node *n = arg;
+
     sim_note("refused by the cluster: %s", err->msg);
+    if (n->twin != nullptr)
+        (void)sim_post(nullptr, sim_spread(SIM_MS(100), SIM_S(20)), on_rejoin, n);
+}
+
+static void on_duplicate(void *arg, const Swarm__V1__Machine *)
+{
+    struct node *n = arg;
+
+    if (n->twin == nullptr)
+        sim_fail("O11: %s is refused as a copy, but has none", n->host.name);
+    if (!n->is_copy)
+        renew_machine(n);
 }
 
 static struct sw_identity *identity(void *arg)
@@ -291,13 +330,14 @@ static void open_session(void *arg)
     const struct session_options options = { .loop = &sim.current->loop,
                                              .identity = identity,
                                              .describe = agent_describe,
-                                             .list_restarting = list_restarting,
+                                             .complete_request = complete_request,
                                              .on_down = on_down,
                                              .tables = { on_network, on_keys, on_node_list,
                                                          on_synced },
                                              .on_acknowledge = on_acknowledge,
                                              .on_state = on_state,
                                              .on_refused = on_refused,
+                                             .on_duplicate = on_duplicate,
                                              .self = own_address,
                                              .methods = methods,
                                              .n_methods = SW_ARRAY_LEN(methods),
@@ -329,10 +369,15 @@ static void on_joined(void *arg, struct sw_identity *id, const Swarm__V1__JoinRe
 
     if (err->code != 0) {
         sim_note("join failed: %s", err->msg);
+        if (err->code == SW_E_PERMISSION && n->twin == nullptr)
+            sim_fail("O11: %s may not join, but has no copy: %s", n->host.name, err->msg);
+        if (err->code == SW_E_PERMISSION)
+            renew_machine(n);
         (void)sim_post(sim.current, sim_between(SIM_MS(200), SIM_S(2)), join, n);
         return;
     }
     n->identity = id;
+    n->is_copy = false;
     for (size_t i = 0; i < reply->n_managers; i++)
         sw_strs_add(&n->managers, reply->managers[i]->addr);
     open_session(n);
@@ -353,12 +398,15 @@ static void token_for(const struct node *n, char out[SW_TOKEN_CHARS + 1])
 static void join(void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeDescription *description = agent_describe(arg);
+    const struct node *n = arg;
     char token[SW_TOKEN_CHARS + 1];
     char address[32];
     const struct join_options options = { .loop = &sim.current->loop,
                                           .manager = address,
                                           .token = token,
                                           .description = description,
+                                          .machine_key = &n->machine_key,
+                                          .is_copy = n->is_copy,
                                           .done = on_joined,
                                           .arg = arg };
     struct sw_err err;

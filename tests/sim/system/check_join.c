@@ -51,6 +51,7 @@ static void join(void *node)
                                           .manager = address,
                                           .token = use_rotated ? rotated : token,
                                           .description = description,
+                                          .machine_key = &((struct node *)node)->machine_key,
                                           .done = on_done,
                                           .arg = use_rotated ? with_rotated : with_other_ca };
     struct sw_err err;

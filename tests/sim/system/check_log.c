@@ -10,6 +10,8 @@
 #include <stdlib.h>
 
 #include "manager/daemon/manager_priv.h"
+#include "manager/view/each.h"
+#include "manager/view/node/machine.h"
 #include "proto/pb.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/system/cluster.h"
@@ -155,10 +157,25 @@ static void note_change(const struct view_change *c)
         sim_note("  %s %" PRIu64 " %s", view_kind_name(c->kind), c->key, o->name);
 }
 
+/* A machine that takes a new identity counts as another one. */
+static void check_one_node(const struct view *v, const struct view_node *created)
+{
+    const struct node *n = node_machine_of(created);
+
+    view_each_node(other, v)
+    {
+        if (n != nullptr && other != created && node_machine_of(other) == n &&
+            (n->twin == nullptr ||
+             node_proved_machine(other->n) == node_proved_machine(created->n)))
+            sim_fail("O11: %s has two nodes", n->host.name);
+    }
+}
+
 static void on_committed_change(void *arg, const struct view *v, const struct view_change *c)
 {
     (void)arg;
-    (void)v;
+    if (c->kind == VIEW_NODE && c->before == nullptr)
+        check_one_node(v, view_node(v, c->key));
     if (sim.verbose) {
         struct version *now = sim_alloc(sizeof(*now));
 

@@ -310,27 +310,6 @@ static void check_node_list(const struct node *n, const Swarm__V1__Node *self)
     entries_clear(&expected);
 }
 
-/* A join whose response is lost leaves a node object that no machine has. If that is a manager, the
- * demotion of the only real one is accepted, and must wait. */
-static bool is_last_real_manager(const struct node *n)
-{
-    bool has_other = false;
-
-    for (unsigned i = 0; i < cluster.n_nodes; i++) {
-        const struct node *other = cluster.nodes[i];
-        const struct view_node *object = node_object(other);
-
-        if (other != n && object != NULL &&
-            (other->is_manager || object->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER))
-            return false;
-    }
-    EACH(o, VIEW_NODE)
-    {
-        has_other |= view_as_node(o)->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER;
-    }
-    return n->is_manager && has_other;
-}
-
 void check_node_at_rest(struct node *n)
 {
     const struct view_node *self = node_object(n);
@@ -339,6 +318,11 @@ void check_node_at_rest(struct node *n)
         return;
     if (n->session == NULL)
         sim_fail("liveness: %s has not joined", n->host.name);
+    EACH(o, VIEW_NODE)
+    {
+        if (view_as_node(o) != self && node_machine_of(view_as_node(o)) == n)
+            sim_fail("O11: %s has a second node", n->host.name);
+    }
     if (self == NULL) {
         if (session_is_up(n->session))
             sim_fail("O11: %s was removed, but has a session", n->host.name);
@@ -346,8 +330,7 @@ void check_node_at_rest(struct node *n)
     }
     if (!session_is_up(n->session) || self->n->status->state != SWARM__V1__NODE_STATE__NODE_READY)
         sim_fail("liveness: %s has no session or is not ready", n->host.name);
-    if (n->is_manager != (self->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER) &&
-        !is_last_real_manager(n))
+    if (n->is_manager != (self->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER))
         sim_fail("liveness: %s does not have the role that it should have", n->host.name);
     check_tasks(n, self);
     check_networks_and_keys(n, self);

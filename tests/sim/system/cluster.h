@@ -58,7 +58,11 @@ struct node {
     bool is_manager;
     bool retired; /* it was removed from the cluster and switched off */
 
+    struct node *twin; /* its clone, or its original; NULL if there is none */
+
     /* Kept on its disk. */
+    struct sw_sign_key machine_key, spare_key;
+    bool is_copy;
     struct sw_identity *identity; /* NULL until it has joined */
     char manager_address[24];
     struct sw_strs managers;
@@ -120,6 +124,8 @@ void node_set_manager(struct node *n, bool is_manager);
 void node_kill_agent(struct node *n);
 void node_kill_manager(struct node *n);
 void node_power_off(struct node *n);
+/** node_machine_of() - the machine that @object, which may be NULL, was created for; or NULL. */
+struct node *node_machine_of(const struct view_node *object);
 /** node_object() - its object in the committed state, or NULL. */
 struct view_node *node_object(const struct node *n);
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * node.c - starting, killing and switching off the programs of a node. */
+#include <string.h>
+
+#include "manager/view/predicates.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/disk.h"
 #include "tests/sim/system/network.h"
@@ -21,6 +24,8 @@ struct node *node_add(bool is_manager)
 
     network_add(&n->host);
     n->containers = containers_new(n);
+    sw_sign_key_make(&n->machine_key);
+    sw_sign_key_make(&n->spare_key);
     cluster.nodes[cluster.n_nodes++] = n;
     if (is_manager)
         become_manager(n);
@@ -97,6 +102,15 @@ void node_power_off(struct node *n)
     node_kill_agent(n);
     node_kill_manager(n);
     containers_power_off(n->containers);
+}
+
+struct node *node_machine_of(const struct view_node *object)
+{
+    for (unsigned i = 0; object != nullptr && i < cluster.n_nodes; i++) {
+        if (strcmp(cluster.nodes[i]->host.name, node_hostname(object->n)) == 0)
+            return cluster.nodes[i];
+    }
+    return nullptr;
 }
 
 struct view_node *node_object(const struct node *n)

@@ -30,41 +30,6 @@ void recovery_rejoin(struct node *n)
     node_start_after(n, sim_spread(SIM_MS(500), SIM_S(20)));
 }
 
-/* A host without an identity may be just about to get that of a node which was never ready. */
-static bool is_former(const struct view_node *node)
-{
-    for (unsigned i = 0; i < cluster.n_nodes; i++) {
-        if (node_object(cluster.nodes[i]) == node)
-            return false;
-    }
-    return cluster.healed || node->n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
-}
-
-bool recovery_remove_former_nodes(void)
-{
-    bool found = false;
-
-    sw_list_each(l, view_list(cluster.committed, VIEW_NODE))
-    {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-
-        if (!is_former(view_as_node(o)))
-            continue;
-        /* A recovery on a full disk leaves a lost manager listed, and "node rm" asks for its demotion. */
-        if (cluster.healed &&
-            view_as_node(o)->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER)
-            client_call(client_any_manager(),
-                        json_pack("{s:s,s:s}", "Role", "worker", "Availability", "drain"), NULL,
-                        NULL, "POST", "/nodes/%s/update?version=%llu", o->id,
-                        (unsigned long long)view_as_node(o)->n->meta->version);
-        else
-            client_call(client_any_manager(), NULL, NULL, NULL, "DELETE", "/nodes/%s?force=1",
-                        o->id);
-        found = true;
-    }
-    return found;
-}
-
 /* The copy has the name that the state directory would get by the next promotion (manager.c). */
 static int copy_file(const char *path, const struct stat *st, int type)
 {

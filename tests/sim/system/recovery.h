@@ -7,9 +7,6 @@
 
 /** recovery_rejoin() - @n leaves the swarm, and soon joins as a new worker. It keeps its volumes. */
 void recovery_rejoin(struct node *n);
-/** recovery_remove_former_nodes() - request the removal of the nodes whose identity no host has any
- * more. Return: false if there are none. */
-bool recovery_remove_former_nodes(void);
 
 /** recovery_back_up() - copy the leader's state. It runs the simulation for up to five seconds.
  * Return: false if no leader had only committed entries in that time. */

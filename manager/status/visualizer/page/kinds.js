@@ -40,7 +40,7 @@ export const KINDS = {
   "paused": {"severity": "warning", "object": "service", "subject": "Service", "predicate": "has a paused update", "remedy": "If the cause is gone, continue with \"swarm service update NAME\". Otherwise deploy a corrected version, or run \"swarm service rollback NAME\"."},
   "service-degraded": {"severity": "warning", "object": "service", "subject": "Service", "predicate": "has too few healthy tasks", "remedy": "Find out why its tasks wait or fail, and remove the cause."},
   "waiting": {"severity": "warning", "object": "service", "subject": "Service", "predicate": "has replicas that cannot start", "remedy": "Provide what they wait for, or change the service."},
-  "node-left": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "has left the swarm", "remedy": "Remove the entry with \"swarm node rm\" and its ID, after \"swarm node demote\" if it was a manager."},
+  "node-left": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "has left the swarm", "remedy": "Let the machine join again, or remove the entry with \"swarm node rm\" and its ID, after \"swarm node demote\" if it was a manager."},
   "node-disconnected": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "is disconnected", "remedy": "Start swarmd on it, and check that it reaches the managers. If it is refused, upgrade it."},
   "clock-wrong": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "has a wrong clock", "remedy": "Run \"timedatectl set-ntp true\" on the node."},
   "warning": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "has a warning", "remedy": "Remove the cause that the node names."},

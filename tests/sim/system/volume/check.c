@@ -53,6 +53,24 @@ void volume_check_choice(struct data_volume *v, const struct node *chosen, write
     }
 }
 
+/* Whoever starts a machine from an image decides against the writes that it lacks. */
+void volume_check_takeover(struct data_volume *v, const struct node *n)
+{
+    v->left |= history_on_machine(v, n->twin) & ~history_on_disk(v, n);
+    v->was_copied |=
+        copy_find(n->twin, v->name) != nullptr || v->of_machine[n->twin->host.index] != 0;
+}
+
+void volume_check_set_back(struct data_volume *v, const struct node *n)
+{
+    const struct copy *image = copy_find_image(v->name);
+    const write_set lost = history_on_machine(v, n) & ~(image != nullptr ? image->writes : 0);
+
+    v->left |= lost;
+    v->given_up |= lost;
+    v->was_copied |= copy_find(n, v->name) != nullptr;
+}
+
 /* Rules 1, 3 and 4: a task is due every write so far, unless the leader had no way to know of it. */
 void volume_check_assignment(struct mount *m)
 {
@@ -116,6 +134,8 @@ void volume_check_wait(const struct data_service *d, uint64_t slot, uint32_t rea
     for (const struct data_volume *v = volumes; v != NULL; v = v->next) {
         if (v->app != d->app || (v->slot != 0 && v->slot != slot))
             continue;
+        if (v->was_copied) /* an image may have any data, or lack it */
+            return;
         written |= v->written != 0;
         tied |= v->written != 0 || (!v->ties_when_written && v->had_writer);
         tied |= v->name[0] == '/' && v->was_chosen; /* the user says that it has data */
@@ -124,6 +144,6 @@ void volume_check_wait(const struct data_service *d, uint64_t slot, uint32_t rea
     if ((reason == SW_REASON_VOLUME_NOT_REPORTED && !restored) ||
         (reason == SW_REASON_VOLUME_HELD && !(written && forked)) ||
         (reason == SW_REASON_VOLUME_SPLIT && !tied) || (reason == SW_REASON_VOLUME_DOWN && !tied) ||
-        (reason == SW_REASON_VOLUME_MISSING && !(tied && (forked || cluster.count.rejoins > 0))))
+        (reason == SW_REASON_VOLUME_MISSING && !(tied && forked)))
         sim_fail("V4: service %s waits with the reason %u, which has no cause", d->name, reason);
 }

@@ -34,6 +34,11 @@ struct copy *copy_find_anonymous(const struct node *n, const char *name)
     return find(n, name, COPY_ANONYMOUS);
 }
 
+struct copy *copy_find_image(const char *name)
+{
+    return find(nullptr, name, COPY_HIDDEN);
+}
+
 static void send_description(void *arg)
 {
     const struct node *n = arg;
@@ -69,7 +74,7 @@ struct copy *copy_clone(const struct copy *c, const struct node *n)
     struct copy *clone = copy_new(n, c->volume, NULL);
 
     pb_free(clone->identity);
-    clone->identity = pb_clone(c->identity);
+    clone->identity = c->identity != nullptr ? pb_clone(c->identity) : nullptr;
     clone->writes = c->writes;
     clone->found_written = c->writes != 0;
     return clone;
@@ -121,7 +126,6 @@ static int compare_names(const void *a, const void *b)
 
 void copies_describe(const struct node *n, Swarm__V1__NodeDescription *d)
 {
-    d->machine_id = 1000 + n->host.index;
     for (const struct copy *c = copies; c != NULL; c = c->next) {
         Swarm__V1__NodeVolume *v;
 

@@ -23,6 +23,7 @@ struct copy {
     enum copy_state state;
     Swarm__V1__VolumeIdentity *identity; /* NULL for a folder */
     uint64_t token; /* of a folder: that of the last claim with which a task has run there */
+    const struct copy *origin; /* if it comes from the image of a disk */
     write_set writes;
     bool found_written;   /* its node has noticed a write */
     uint64_t removal;     /* its entry in NodeDescription.removed_volumes, or 0 */
@@ -35,6 +36,8 @@ extern struct copy *copies; /* newest first */
 struct copy *copy_find(const struct node *n, const char *name);
 /** copy_find_anonymous() - the anonymous copy of the slot volume @name on @n, or NULL. */
 struct copy *copy_find_anonymous(const struct node *n, const char *name);
+/** copy_find_image() - the copy of @name in the image of a disk (images.h), or NULL. */
+struct copy *copy_find_image(const char *name);
 /** copy_new() - an empty, hidden copy of @v on @n. It gets the ID of @claim, which may be NULL, or a new one. */
 struct copy *copy_new(const struct node *n, struct data_volume *v,
                       const Swarm__V1__VolumeClaim *claim);
@@ -49,7 +52,7 @@ bool copy_is_reported(const struct copy *c);
 
 /** copies_report_later() - let the agent of @n, if it runs, send its description within a second. */
 void copies_report_later(const struct node *n);
-/** copies_describe() - add the machine ID and the volumes of @n to @d. */
+/** copies_describe() - add the volumes of @n to @d. */
 void copies_describe(const struct node *n, Swarm__V1__NodeDescription *d);
 /** copies_claim_of() - the claim for @name, or NULL. */
 const Swarm__V1__VolumeClaim *copies_claim_of(const struct volume_claims *claims, const char *name);

@@ -161,16 +161,6 @@ static void note_record(const Swarm__V1__Volume *record)
 
 /* ---- changes of the committed state ---------------------------------------------------------- */
 
-/* The removal of a node may be committed before a task that was assigned to it. */
-static const struct node *machine_of(const struct view_node *o)
-{
-    for (unsigned i = 0; o != NULL && i < cluster.n_nodes; i++) {
-        if (strcmp(cluster.nodes[i]->host.name, o->n->description->hostname) == 0)
-            return cluster.nodes[i];
-    }
-    return NULL;
-}
-
 static void add_mount(const struct data_service *d, const struct place *p,
                       const struct view_task *t, const struct node *n)
 {
@@ -194,7 +184,8 @@ static void add_mount(const struct data_service *d, const struct place *p,
 static void on_task(const struct data_service *d, const struct view_task *t,
                     const Swarm__V1__Task *before)
 {
-    const struct node *n = machine_of(t->node);
+    /* The removal of a node may be committed before a task that was assigned to it. */
+    const struct node *n = node_machine_of(t->node);
     const struct mount *earlier = history_mount(NULL, n, t->o->key);
     const uint32_t reason = task_volume_wait(t->t);
 
@@ -217,6 +208,17 @@ static void on_task(const struct data_service *d, const struct view_task *t,
     }
 }
 
+static void on_join(const struct view_node *object)
+{
+    const struct node *n = node_machine_of(object);
+
+    volume_counts.returns += node_is_down(object->n);
+    if (n->twin == nullptr || n->is_copy || node_is_down(object->n))
+        return;
+    for (struct data_volume *v = volumes; v != nullptr; v = v->next)
+        volume_check_takeover(v, n);
+}
+
 static void on_change(void *arg, const struct view *v, const struct view_change *c)
 {
     const struct view_task *t = c->after != NULL ? view_task(v, c->key) : NULL;
@@ -224,6 +226,8 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     (void)arg;
     if (c->kind == VIEW_VOLUME)
         note_record(c->after);
+    if (c->kind == VIEW_NODE && c->before == nullptr)
+        on_join(view_node(v, c->key));
     if (t != NULL && t->service != NULL && data_service_named(t->service->o->name) != NULL)
         on_task(data_service_named(t->service->o->name), t, c->before);
 }

@@ -22,6 +22,7 @@ struct data_volume {
     bool had_writer; /* one was assigned, perhaps to a node that had just been removed */
     const struct node *declared; /* whose folder a user has last chosen, since the restore */
     bool was_chosen;             /* by "volume use" without --empty, perhaps before a restore */
+    bool was_copied;             /* a disk that was cloned or restored has it, or has lost it */
     unsigned n_writes;
     write_set written;
     write_set before_restore; /* of the tasks that were assigned before it */

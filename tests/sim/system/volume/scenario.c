@@ -6,8 +6,6 @@
 #include "tests/sim/system/volume/history.h"
 #include "tests/sim/system/volume/waits.h"
 
-#define REMOVAL_ATTEMPTS 20
-
 static struct app db, pair, shared, spread, shards, dump, singleton, project, queue, scratch, files,
     mixed;
 
@@ -112,12 +110,6 @@ void scenario_volumes(void)
     if (sim.seed % 5 == 0)
         lose_worker();
     faults_heal();
-    /* Tasks must find the data of a node that has rejoined, even while its former entry exists. */
     waits_end_all();
-    for (int attempts = 1; recovery_remove_former_nodes(); attempts++) {
-        if (attempts > REMOVAL_ATTEMPTS)
-            sim_fail("a former node cannot be removed");
-        waits_end_all();
-    }
     scenario_settle();
 }

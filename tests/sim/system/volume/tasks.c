@@ -215,7 +215,8 @@ bool tasks_has_slot_volume(const struct node *n, uint64_t task, const char *name
     return false;
 }
 
-static void describe_folder(const struct mount *m, bool is_former, Swarm__V1__NodeDescription *d)
+static void describe_folder(const struct mount *m, const struct copy *c, bool is_former,
+                            Swarm__V1__NodeDescription *d)
 {
     Swarm__V1__NodeMount *entry;
 
@@ -228,8 +229,8 @@ static void describe_folder(const struct mount *m, bool is_former, Swarm__V1__No
     pb_set_string(&entry->service, m->service->name);
     pb_set_string(&entry->target, m->place->target);
     pb_set_string(&entry->host_path, m->place->source);
-    entry->content = m->copy->found_written ? MOUNT_CONTENT(HAS_DATA) : MOUNT_CONTENT(EMPTY);
-    entry->token = m->copy->token;
+    entry->content = c->found_written ? MOUNT_CONTENT(HAS_DATA) : MOUNT_CONTENT(EMPTY);
+    entry->token = c->token;
     entry->former = entry->ended = is_former;
     pb_add(&d->n_mounts, &d->mounts, entry);
 }
@@ -238,12 +239,15 @@ void tasks_describe(const struct node *n, Swarm__V1__NodeDescription *d)
 {
     for (const struct mount *m = mounts; m != NULL; m = m->next) {
         if (m->containers == n->containers && place_is_folder(m->place))
-            describe_folder(m, false, d);
+            describe_folder(m, m->copy, false, d);
     }
     for (const struct mount *m = mounts; m != NULL; m = m->next) {
-        if (m->node == n && place_is_folder(m->place) && m->has_started && m->copy->found_written &&
-            m->copy->token != 0)
-            describe_folder(m, true, d);
+        const struct copy *c =
+            place_is_folder(m->place) && m->has_started ? copy_find(n, m->volume->name) : nullptr;
+
+        if (c != nullptr && (c == m->copy || c->origin == m->copy) && c->found_written &&
+            c->token != 0)
+            describe_folder(m, c, true, d);
     }
 }
 

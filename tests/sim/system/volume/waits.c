@@ -6,11 +6,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"
-#include "tests/sim/system/recovery.h"
 #include "tests/sim/system/scenario.h"
 #include "tests/sim/system/volume/tasks.h"
 
@@ -45,18 +45,6 @@ static bool is_down(uint64_t key)
     return n != NULL && node_is_down(n->n);
 }
 
-/* Return: NULL for the former node of a machine that has joined again. */
-static const struct node *machine_with_key(uint64_t key)
-{
-    for (unsigned i = 0; i < cluster.n_nodes; i++) {
-        const struct view_node *o = node_object(cluster.nodes[i]);
-
-        if (o != NULL && o->o->key == key)
-            return cluster.nodes[i];
-    }
-    return NULL;
-}
-
 /* A service with a limited wait does wait for a drained node, from which its data is to be moved. */
 static bool ends_by_itself(const struct view_task *t, uint32_t reason)
 {
@@ -72,14 +60,6 @@ static void check_at_rest(void)
 
     for (unsigned i = 0; i < cluster.n_nodes; i++)
         check_node_at_rest(cluster.nodes[i]);
-    sw_list_each(l, view_list(cluster.committed, VIEW_NODE))
-    {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-
-        if (machine_with_key(o->key) == NULL && !is_down(o->key) &&
-            node_state(o->msg) != SWARM__V1__NODE_STATE__NODE_UNKNOWN)
-            sim_fail("liveness: a former node is not declared down");
-    }
     for (size_t i = 0; (move = moving_volume_at(cluster.committed, i)) != NULL; i++) {
         if (moving_volume_is_active(move) && !is_down(move->source) && !is_down(move->target))
             sim_fail("liveness: the move of volume %s does not end", move->volumes[0]);
@@ -150,7 +130,8 @@ static bool use_the_home(const struct data_service *d, uint64_t slot)
     const struct data_volume *v = history_volume_at(d, d->places, slot);
     const Swarm__V1__VolumeCopy *home = volume_copy_of(volume_record(cluster.committed, v->name),
                                                        (struct volume_slot){ d->name, slot });
-    const struct node *n = home != NULL ? machine_with_key(home->node) : NULL;
+    const struct node *n =
+        home != NULL ? node_machine_of(view_node(cluster.committed, home->node)) : NULL;
 
     return n != NULL && !n->retired && try_use(v, n, false);
 }
@@ -221,15 +202,11 @@ static bool use_folder_together(void)
 
 static void remove_absent_nodes(void)
 {
-    for (unsigned i = 0; i < cluster.n_nodes; i++) {
-        if (cluster.nodes[i]->retired && node_object(cluster.nodes[i]) != NULL)
+    view_each_node(o, cluster.committed)
+    {
+        if (node_machine_of(o)->retired)
             client_call(client_any_manager(), NULL, NULL, NULL, "DELETE", "/nodes/%s?force=1",
-                        node_object(cluster.nodes[i])->o->id);
-    }
-    for (int attempts = 1; recovery_remove_former_nodes(); attempts++) {
-        if (attempts > ATTEMPTS)
-            sim_fail("a former node cannot be removed");
-        sim_run(SIM_S(2));
+                        o->o->id);
     }
 }
 

@@ -13,6 +13,7 @@
 #include "proto/pb.h"
 #include "tests/sim/system/recovery.h"
 #include "tests/sim/system/volume/check.h"
+#include "tests/sim/system/volume/images.h"
 #include "tests/sim/system/volume/moves.h"
 
 #define APP_PERCENT                                                                                \
@@ -249,7 +250,6 @@ static struct copy *any_copy(void)
     return chosen;
 }
 
-/* After a rejoin, two nodes may have the same hostname. */
 static json_t *request_for(const struct data_volume *v, const struct node *n)
 {
     return json_pack("{s:s++}", "Volume", node_object(n)->o->id, "/", v->name);
@@ -439,10 +439,12 @@ static void rejoin_worker(void)
 {
     struct node *n = any_node();
 
-    if (!n->is_manager)
-        recovery_rejoin(n);
-    if (sim_chance(50))
-        (void)recovery_remove_former_nodes();
+    if (n->is_manager)
+        return;
+    if (node_object(n) != nullptr && sim_chance(40))
+        client_call(client_any_manager(), NULL, NULL, NULL, "DELETE", "/nodes/%s?force=1",
+                    node_object(n)->o->id);
+    recovery_rejoin(n);
 }
 
 /* ---- the operator ---------------------------------------------------------------------------- */
@@ -451,9 +453,9 @@ static const struct {
     void (*run)(void);
     unsigned percent;
 } actions[] = {
-    { update_service, 25 }, { deploy_again, 10 }, { roll_back, 5 }, { move_volume, 15 },
-    { cancel_moves, 2 },    { use_copy, 8 },      { prune, 10 },    { change_node, 12 },
-    { reboot_worker, 9 },   { rejoin_worker, 4 },
+    { update_service, 20 }, { deploy_again, 10 }, { roll_back, 5 },  { move_volume, 15 },
+    { cancel_moves, 2 },    { use_copy, 8 },      { prune, 8 },      { change_node, 10 },
+    { reboot_worker, 7 },   { rejoin_worker, 6 }, { images_act, 9 },
 };
 
 void volume_workload_act(void)
@@ -501,7 +503,6 @@ bool volume_workload_is_unrestricted(void)
 {
     bool is_done = true;
 
-    /* The former node of a machine that has left may still be drained. */
     sw_list_each(l, view_list(cluster.committed, VIEW_NODE))
     {
         const struct view_node *o = view_as_node(sw_list_entry(l, struct view_object, link));
@@ -591,6 +592,9 @@ void volume_workload_print_counts(void)
         { "starts_without_data", c->starts_without_data },
         { "moved", c->moved },
         { "drains", c->drains },
+        { "clones", c->clones },
+        { "returns", c->returns },
+        { "set_backs", c->set_backs },
         { "chosen", c->chosen },
         { "chosen_empty", c->chosen_empty },
         { "pruned", c->pruned },

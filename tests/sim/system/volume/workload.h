@@ -51,6 +51,7 @@ struct data_service {
 struct volume_counts {
     unsigned writes, writes_in_stop, project_writes, slot_writes, folder_writes;
     unsigned readers, jobs, spread_replicas, starts_without_data;
+    unsigned clones, returns, set_backs;
     unsigned moved, drains, chosen, chosen_empty, pruned;
     unsigned waits[SW_REASON_VOLUME_MOVE_FAILED + 1], waits_ended;
 };

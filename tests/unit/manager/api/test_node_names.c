@@ -44,32 +44,6 @@ static void hostname_means_the_only_node_that_is_not_down(void **state)
     model_fini(&m);
 }
 
-static void set_machine(struct model *m, uint64_t node, uint64_t machine)
-{
-    struct txn *x = model_begin(m);
-
-    txn_edit_node(x, view_node(m->view, node))->description->machine_id = machine;
-    model_commit(m, x);
-}
-
-static void hostname_does_not_mean_the_node_of_a_join_that_was_repeated(void **state)
-{
-    struct model m;
-    uint64_t old, new;
-
-    (void)state;
-    model_init(&m, 1);
-    old = model_node(&m, "twin", 1, 1);
-    new = model_node(&m, "twin", 1, 1);
-    model_node_state(&m, old, NODE_STATE(UNKNOWN));
-    set_machine(&m, old, 7);
-    set_machine(&m, new, 8);
-    assert_int_equal(find(&m), 0);
-    set_machine(&m, new, 7);
-    assert_int_equal(find(&m), new);
-    model_fini(&m);
-}
-
 static void manager_that_is_down_keeps_its_hostname_ambiguous(void **state)
 {
     struct model m;
@@ -154,7 +128,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(hostname_means_the_only_node_that_is_not_down),
-        cmocka_unit_test(hostname_does_not_mean_the_node_of_a_join_that_was_repeated),
         cmocka_unit_test(manager_that_is_down_keeps_its_hostname_ambiguous),
         cmocka_unit_test(volume_name_must_be_qualified_unless_one_node_has_it),
     };

@@ -8,6 +8,7 @@
 
 #include "common/rules/service/volume_name.h"
 #include "manager/storage/use/use.h"
+#include "manager/trust/machine/machine.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/restored.h"
 #include "manager/volume/unknown_image.h"
@@ -261,18 +262,8 @@ static void list_folders(int machine, Swarm__V1__NodeDescription *d)
     }
 }
 
-/* As the first message of a session, it also makes the node ready. */
-static void send_description(int machine)
+static void describe_disk(int machine, Swarm__V1__NodeDescription *d)
 {
-    struct txn *x = model_begin(&m);
-    const struct view_node *stored = view_node(m.view, n[machine]);
-    Swarm__V1__Node *node = txn_edit_node(x, stored);
-    Swarm__V1__NodeDescription *d = node->description;
-
-    if (node->status->state != NODE_STATE(READY))
-        node->status->since_ns = (uint64_t)m.now_ns;
-    node->status->state = NODE_STATE(READY);
-    node->status->restored_ns = view_cluster(m.view)->restored_ns;
     d->machine_id = 1000 + (machines[machine].is_clone ? 0 : machine);
     d->removed_volumes = sw_realloc(d->removed_volumes, sizeof(uint64_t));
     d->removed_volumes[0] = machines[machine].removed_id;
@@ -299,6 +290,20 @@ static void send_description(int machine)
         pb_add(&d->n_volumes, &d->volumes, entry);
     }
     list_folders(machine, d);
+}
+
+/* As the first message of a session, it also makes the node ready. */
+static void send_description(int machine)
+{
+    struct txn *x = model_begin(&m);
+    const struct view_node *stored = view_node(m.view, n[machine]);
+    Swarm__V1__Node *node = txn_edit_node(x, stored);
+
+    if (node->status->state != NODE_STATE(READY))
+        node->status->since_ns = (uint64_t)m.now_ns;
+    node->status->state = NODE_STATE(READY);
+    node->status->restored_ns = view_cluster(m.view)->restored_ns;
+    describe_disk(machine, node->description);
     if (pb_equal(node, stored->n))
         txn_free(x);
     else
@@ -548,11 +553,42 @@ void switch_off(int machine)
     settle();
 }
 
+static unsigned observe_nothing(void *, const struct view_node *)
+{
+    return 0;
+}
+
+void join_again(int machine, bool is_copy)
+{
+    const struct machine_join how = { m.view, m.now_ns, is_copy, observe_nothing, nullptr };
+    const uint64_t blank = join(hostnames[machine]);
+    Swarm__V1__Node *node = pb_clone(view_node(m.view, blank)->n);
+    const uint8_t key[32] = { (uint8_t)(1 + machine) };
+    struct sw_err err;
+    struct txn *x;
+
+    model_node_remove(&m, blank);
+    pb_free(sw_steal(node->meta));
+    node->status->state = NODE_STATE(UNKNOWN);
+    pb_set_bytes(&node->machine_key, key, sizeof(key));
+    x = model_begin(&m);
+    if (view_node(m.view, n[machine]) != nullptr)
+        txn_edit_node(x, view_node(m.view, n[machine]))->status->reason =
+            SWARM__V1__NODE_STATUS__REASON__LEFT;
+    model_commit(&m, x);
+    n[machine] = blank; /* it has no tasks */
+    describe_disk(machine, node->description);
+    x = model_begin(&m);
+    assert_int_equal(machine_join(&how, node, x, &n[machine], &err), 0);
+    model_commit(&m, x);
+    machines[machine].is_off = true;
+}
+
 void switch_on(int machine)
 {
-    machines[machine].is_off = false;
     if (view_node(m.view, n[machine]) == NULL)
-        n[machine] = join(hostnames[machine]);
+        join_again(machine, false);
+    machines[machine].is_off = false;
     send_description(machine);
     settle();
 }

@@ -106,6 +106,9 @@ void switch_off(int machine);
 /** switch_on() - it joins again if its node was removed. */
 void switch_on(int machine);
 void remove_node(int machine);
+/** join_again() - the machine leaves, and its join is committed. It has no session yet, and the cluster does not run.
+ * @is_copy: it has taken a new identity since it last joined */
+void join_again(int machine, bool is_copy);
 
 /* ---- the cluster ---- */
 

@@ -431,7 +431,7 @@ static void run_seed(uint64_t seed)
 static void volumes_accept_any_record_and_report(void **state)
 {
     (void)state;
-    arbitrary_seeds(TEST_ROUNDS(150), run_seed);
+    arbitrary_seeds(TEST_ROUNDS(200), run_seed);
     if (TEST_ALL_ROUNDS)
         assert_true(reached.bindings > 500 && reached.choices > 50 && reached.commits > 3 &&
                     reached.volume_restores > 20 && reached.cluster_restores > 50);

@@ -37,85 +37,59 @@ folder_whose_first_write_was_never_reported_holds_when_its_machine_joins_again(v
     assert_runs(db, 1, 0, "rows");
 }
 
-static void machine_that_joins_again_is_the_home_while_its_former_node_is_listed(void **state)
+static void transaction_of_a_join_passes_the_home_on(void **state)
 {
-    const uint64_t db = deploy_db(NAMED, NULL);
+    const uint64_t db = deploy_db(kind_of(state), "new");
 
-    (void)state;
-    switch_off(0);
-    n[0] = join("n0");
+    join_again(0, false);
+    assert_int_equal(volume_record(m.view, volume_of(kind_of(state)))->n_copies, 1);
+    assert_string_equal(copy_state(0, volume_of(kind_of(state))), "current");
+    elapse(6);
     switch_on(0);
     assert_runs(db, 1, 0, "rows");
 }
 
-static void
-machine_that_joins_again_gets_no_second_home_before_its_former_node_is_down(void **state)
+static void machine_that_joins_again_gets_no_second_home(void **)
 {
     const uint64_t db = deploy(one_per_node(service("db", 3, NAMED)));
     const int machine = runs_on(db, 1);
-    char hostname[] = { 'n', (char)('0' + machine), '\0' };
 
-    (void)state;
     task_writes(db, 1, "one");
     elapse(6);
-    n[machine] = join(hostname);
+    join_again(machine, false);
     switch_on(machine);
     set_replicas(db, 4);
-    assert_waits(db, 4, REASON(OCCUPIED), machine, "swarm volume use ");
+    assert_runs(db, 1, machine, "one");
+    assert_int_equal(volume_count_homes(volume_record(m.view, "data")), 3);
 }
 
-static void copy_is_not_chosen_on_a_machine_whose_former_node_is_not_down(void **state)
+static void home_follows_a_join_that_was_repeated(void **)
+{
+    const uint64_t db = deploy_db(NAMED, NULL);
+
+    switch_off(0);
+    join_again(0, false);
+    elapse(6);
+    join_again(0, false);
+    switch_on(0);
+    assert_runs(db, 1, 0, "rows");
+}
+
+static void data_of_a_clone_with_a_new_identity_is_diverged_and_stops_no_task(void **state)
 {
     const uint64_t db = deploy_db(kind_of(state), NULL);
-    const uint64_t former = n[0];
+    const char *name = volume_of(kind_of(state));
+    const uint64_t before = task(db, 1)->meta->key;
 
-    n[0] = join("n0");
-    switch_on(0);
-    assert_int_equal(use_copy(0, volume_of(kind_of(state)), NULL, false), SW_E_CONFLICT);
-    set_state(former, NODE_STATE(DOWN));
-    elapse(6);
-    assert_int_equal(use_copy(0, volume_of(kind_of(state)), NULL, false), 0);
-    assert_int_equal(volume_record(m.view, volume_of(kind_of(state)))->n_copies, 1);
+    remove_node(1);
+    machines[1].disk[0] = *on_disk(0, name);
+    if (machines[1].disk[0].identity != nullptr)
+        machines[1].disk[0].identity = pb_clone(machines[1].disk[0].identity);
+    join_again(1, true);
+    switch_on(1);
+    assert_string_equal(copy_state(1, name), "diverged");
     assert_runs(db, 1, 0, "rows");
-}
-
-static void home_does_not_stay_with_a_node_whose_join_was_repeated(void **state)
-{
-    const uint64_t db = deploy_db(NAMED, NULL);
-    uint64_t first;
-    struct txn *x;
-
-    (void)state;
-    switch_off(0);
-    first = join("n0");
-    x = model_begin(&m);
-    pb_free(txn_edit_node(x, view_node(m.view, first))->description);
-    txn_edit_node(x, view_node(m.view, first))->description =
-        pb_clone(view_node(m.view, n[0])->n->description);
-    txn_edit_node(x, view_node(m.view, first))->status->state = NODE_STATE(UNKNOWN);
-    model_commit(&m, x);
-    elapse(6);
-    assert_non_null(volume_copy_on(volume_record(m.view, "data"), n[0]));
-    n[0] = join("n0");
-    switch_on(0);
-    assert_runs(db, 1, 0, "rows");
-}
-
-static void last_report_of_a_former_node_holds_nothing_after_its_machine_was_removed(void **state)
-{
-    const uint64_t db = deploy_db(NAMED, NULL);
-
-    (void)state;
-    switch_off(0);
-    n[0] = join("n0");
-    switch_on(0);
-    create_volume(1, "data", "rows");
-    assert_int_equal(use_copy(1, "data", NULL, false), 0);
-    delete_volume(0, "data", true);
-    remove_node(0);
-    model_new_leader(&m);
-    elapse(6);
-    assert_runs(db, 1, 1, "rows");
+    assert_int_equal(task(db, 1)->meta->key, before);
 }
 
 static void home_is_down_and_not_missing_if_a_clone_of_its_machine_is_up(void **state)
@@ -323,8 +297,7 @@ static void outdated_copy_holds_the_volume_if_it_was_written_after_the_backup(vo
     assert_waits(db, 1, REASON(HELD), 0, "swarm volume use ");
 }
 
-static void
-machine_that_has_joined_again_after_a_restore_is_awaited_until_its_former_node_is_down(void **state)
+static void machine_that_joins_again_after_a_restore_reports_with_its_join(void **state)
 {
     const uint64_t db = deploy_db(NAMED, NULL);
 
@@ -335,13 +308,10 @@ machine_that_has_joined_again_after_a_restore_is_awaited_until_its_former_node_i
     assert_int_equal(use_copy(2, "data", NULL, false), 0);
     task_writes(db, 1, ", newer");
     restore_state();
-    const uint64_t former = n[2];
-    n[2] = join("n2");
-    switch_all_on();
-    end_task(db, 1, TASK_STATE(FAILED));
-    assert_waits(db, 1, REASON(NOT_REPORTED), 2, "");
-    set_state(former, NODE_STATE(DOWN));
-    elapse(6);
+    elapse(1);
+    join_again(2, false);
+    switch_on(0);
+    switch_on(1);
     assert_waits(db, 1, REASON(HELD), 2, "swarm volume use ");
 }
 
@@ -574,30 +544,14 @@ static void unwritten_project_volume_still_fails_over(void **state)
     assert_runs(db, 1, 1, "");
 }
 
-static void machine_that_joins_again_before_it_is_down_does_not_hold_its_own_volume(void **state)
-{
-    const uint64_t db = deploy_db(NAMED, "new");
-    const uint64_t former = n[0];
-
-    (void)state;
-    n[0] = join("n0");
-    switch_on(0);
-    assert_int_equal(volume_record(m.view, "data")->n_copies, 1);
-    set_state(former, SWARM__V1__NODE_STATE__NODE_DOWN);
-    elapse(6);
-    assert_runs(db, 1, 0, "rows");
-}
-
 static void write_that_only_a_later_node_of_its_machine_has_reported_ties(void **state)
 {
     const uint64_t db = deploy(service("db", 1, kind_of(state)));
-    const uint64_t former = n[0];
 
     task_writes(db, 1, "rows");
-    n[0] = join("n0");
+    join_again(0, false);
     switch_on(0);
     remove_node(0);
-    model_node_remove(&m, former);
     elapse(6);
     assert_waits(db, 1, REASON(DOWN), 0, "swarm ");
     switch_on(0);
@@ -607,38 +561,29 @@ static void write_that_only_a_later_node_of_its_machine_has_reported_ties(void *
 static void write_that_a_later_node_has_reported_without_a_session_ties(void **state)
 {
     const uint64_t db = deploy(service("db", 1, PROJECT));
-    Swarm__V1__NodeDescription *d;
-    Swarm__V1__Node *later;
-    struct txn *x;
 
     (void)state;
     elapse(6);
     set_availability(1, AVAILABILITY(DRAIN));
     set_availability(2, AVAILABILITY(DRAIN));
-    d = pb_clone(view_node(m.view, n[0])->n->description);
-    d->volumes[0]->content = SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA;
+    task_writes(db, 1, "rows");
     remove_node(0);
-    n[0] = join("n0");
-    x = model_begin(&m);
-    later = txn_edit_node(x, view_node(m.view, n[0]));
-    pb_free(later->description);
-    later->description = d;
-    later->status->state = NODE_STATE(UNKNOWN);
-    model_commit(&m, x);
+    join_again(0, false);
     set_availability(1, AVAILABILITY(ACTIVE));
-    assert_waits(db, 1, REASON(DOWN), 0, "swarm ");
+    assert_int_equal(runs_on(db, 1), NOWHERE);
+    switch_on(0);
+    assert_runs(db, 1, 0, "rows");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         ALL_KINDS(home_is_the_machine_and_outlasts_its_membership),
-        M(machine_that_joins_again_is_the_home_while_its_former_node_is_listed),
-        M(machine_that_joins_again_gets_no_second_home_before_its_former_node_is_down),
-        ALL_KINDS(copy_is_not_chosen_on_a_machine_whose_former_node_is_not_down),
-        M(home_does_not_stay_with_a_node_whose_join_was_repeated),
+        ALL_KINDS(transaction_of_a_join_passes_the_home_on),
+        M(machine_that_joins_again_gets_no_second_home),
+        M(home_follows_a_join_that_was_repeated),
         LATE_KINDS(write_that_only_a_later_node_of_its_machine_has_reported_ties),
-        M(last_report_of_a_former_node_holds_nothing_after_its_machine_was_removed),
+        ALL_KINDS(data_of_a_clone_with_a_new_identity_is_diverged_and_stops_no_task),
         M(home_is_down_and_not_missing_if_a_clone_of_its_machine_is_up),
         M(write_that_a_later_node_has_reported_without_a_session_ties),
         M(other_machine_with_the_same_hostname_is_not_the_home),
@@ -654,7 +599,7 @@ int main(void)
         M(replicas_that_the_backup_lacks_return_to_their_own_copies),
         M(choice_that_the_backup_lacks_holds_the_volume_until_it_is_repeated),
         M(outdated_copy_holds_the_volume_if_it_was_written_after_the_backup),
-        M(machine_that_has_joined_again_after_a_restore_is_awaited_until_its_former_node_is_down),
+        M(machine_that_joins_again_after_a_restore_reports_with_its_join),
         M(outdated_folder_that_no_task_has_used_stays_so_after_a_restore),
         M(outdated_folder_holds_if_it_was_written_after_the_backup),
         M(outdated_folder_with_a_later_write_also_holds_after_a_rejoin),
@@ -668,7 +613,6 @@ int main(void)
         M(diverged_copy_keeps_its_problem_and_an_unchosen_import_holds_nothing),
         M(replicas_that_had_their_own_copies_keep_them),
         M(unwritten_project_volume_still_fails_over),
-        M(machine_that_joins_again_before_it_is_down_does_not_hold_its_own_volume),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,7 @@ swarm_test(test_address SOURCES test_address.c USES agent_member)
 swarm_test(test_member_files SOURCES test_member_files.c ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c
            USES agent_member)
 swarm_test(test_kept_state SOURCES left/test_kept_state.c USES agent_member)
+swarm_test(test_machine_identity SOURCES test_machine_identity.c USES agent_member)
 swarm_test(test_role SOURCES test_role.c USES agent_member)
 swarm_test(test_join SOURCES test_join.c ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c USES agent_member)
 swarm_test(test_member_visualizer SOURCES test_visualizer.c USES agent_member)
@@ -19,6 +20,7 @@ swarm_test(test_member_lock SOURCES test_lock.c ${CMAKE_SOURCE_DIR}/agent/cluste
            USES swarm_rpc PkgConfig::JANSSON PkgConfig::UV)
 swarm_test(test_member_active SOURCES test_active.c ${CMAKE_SOURCE_DIR}/agent/cluster/member/active.c ${CMAKE_SOURCE_DIR}/agent/cluster/member/role.c
            ${CMAKE_SOURCE_DIR}/agent/cluster/member/peers.c ${CMAKE_SOURCE_DIR}/agent/cluster/member/topic.c
+           ${CMAKE_SOURCE_DIR}/agent/cluster/member/machine_identity.c
            USES agent_image agent_net agent_session swarm_json swarm_rpc PkgConfig::JANSSON PkgConfig::UV)
 swarm_test(test_member_peers SOURCES test_peers.c ${CMAKE_SOURCE_DIR}/agent/cluster/member/peers.c
            ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c USES swarm_rpc PkgConfig::JANSSON PkgConfig::UV)

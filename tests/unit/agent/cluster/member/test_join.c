@@ -44,13 +44,17 @@ static void canceled_join_does_not_call_its_callback(void **state)
     struct fixture *f = *state;
     struct sw_token token = world_token(&f->w);
     char text[SW_TOKEN_CHARS + 1];
-    struct join_options o = {
-        .loop = &f->w.loop, .manager = f->address, .token = text, .done = on_done
-    };
+    struct sw_sign_key key;
+    struct join_options o = { .loop = &f->w.loop,
+                              .manager = f->address,
+                              .token = text,
+                              .machine_key = &key,
+                              .done = on_done };
     struct join *j;
 
     f->server = world_listen(&f->w, &l, &f->at_server, f->address);
     sw_token_format(&token, text);
+    sw_sign_key_make(&key);
     assert_int_equal(join_start(&j, &o, &f->w.err), 0);
     run_until(&f->w, &asked, 1);
     join_cancel(j);

@@ -115,28 +115,12 @@ static void symlink_is_removed_and_not_followed(void **state)
     assert_int_equal(member_remove_tree(in_dir("manager")), 0); /* already gone */
 }
 
-static void machine_id_outlasts_a_leave_and_a_restart(void **state)
-{
-    struct fixture *f = *state;
-    const uint64_t id = member_files_machine_id(&files);
-
-    member_files_remove(&files);
-    assert_true(id != 0 && member_files_machine_id(&(struct member_files){ .dir = dir }) == id);
-    assert_int_equal(sw_file_write(in_dir("machine-id"), "0123456789abcdef", 16, 0644, &f->w.err),
-                     0);
-    assert_true(member_files_machine_id(&(struct member_files){ .dir = dir }) ==
-                0x0123456789abcdef);
-    assert_int_equal(sw_file_write(in_dir("machine-id"), "0123", 4, 0644, &f->w.err), 0);
-    assert_true(member_files_machine_id(&(struct member_files){ .dir = dir }) != 0x123);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(saved_files_are_loaded_again, begin, end),
         cmocka_unit_test_setup_teardown(identity_without_node_file_is_an_error, begin, end),
         cmocka_unit_test_setup_teardown(sealed_identity_reveals_only_the_node_id, begin, end),
-        cmocka_unit_test_setup_teardown(machine_id_outlasts_a_leave_and_a_restart, begin, end),
         cmocka_unit_test_setup_teardown(symlink_is_removed_and_not_followed, begin, end),
     };
 

@@ -79,40 +79,10 @@ static void drained_standby_may_be_away(void **state)
     assert_int_equal(outlets_showing("volume-degraded"), OUTLET_ALL);
 }
 
-static void set_address(uint64_t node, const char *address)
-{
-    pb_set_string(&edit_node(node)->status->addr, address);
-    commit();
-}
-
-static void reinstalled_node_names_the_labels_that_it_has_lost(void **state)
-{
-    uint64_t again;
-
-    (void)state;
-    set_address(world.nodes[0], "192.0.2.1");
-    model_node_label(&world.m, world.nodes[0], "disk", "ssd");
-    drain_and_stop(world.nodes[0]);
-    outlets_pass(60);
-    again = model_node(&world.m, "n0", 4000000000, 1LL << 33);
-    set_address(again, "192.0.2.1");
-    outlets_pass(10);
-    assert_int_equal(outlets_showing("node-left"), OUTLET_ALL);
-    assert_int_equal(outlets_showing("node-down"), 0);
-    assert_non_null(strstr(outlets_detail("node-left"), "lacks the labels disk; remove its"));
-    model_node_label(&world.m, again, "disk", "ssd");
-    outlets_pass(10);
-    assert_null(strstr(outlets_detail("node-left"), "lacks"));
-    drain_and_stop(again);
-    outlets_pass(10);
-    assert_int_equal(outlets_showing("node-down"), OUTLET_PENDING);
-}
-
 static void another_machine_with_the_same_hostname_is_no_successor(void **state)
 {
     (void)state;
-    set_address(world.nodes[0], "192.0.2.1");
-    set_address(model_node(&world.m, "n0", 4000000000, 1LL << 33), "192.0.2.2");
+    (void)model_node(&world.m, "n0", 4000000000, 1LL << 33);
     model_node_state(&world.m, world.nodes[0], NODE_STATE(DOWN));
     outlets_pass(10);
     assert_int_equal(outlets_showing("node-down"), OUTLET_ALL);
@@ -301,7 +271,6 @@ int main(void)
         TEST(activating_a_node_that_is_down_ends_its_maintenance),
         TEST(draining_a_failed_node_does_not_resolve_its_alert),
         TEST(drained_standby_may_be_away),
-        TEST(reinstalled_node_names_the_labels_that_it_has_lost),
         TEST(another_machine_with_the_same_hostname_is_no_successor),
         TEST(new_leader_does_not_resolve_what_is_pending_again),
         TEST(task_that_does_not_start_is_a_problem_after_10_minutes),

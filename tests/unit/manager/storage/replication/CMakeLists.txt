@@ -1,5 +1,5 @@
 add_library(test_replicator_lib STATIC fixture.c world.c)
-target_link_libraries(test_replicator_lib PUBLIC sim_model sim_drbd manager_volume_replicator manager_problems
+target_link_libraries(test_replicator_lib PUBLIC sim_model sim_drbd manager_volume_replicator manager_machine manager_problems
                       PkgConfig::CMOCKA)
 
 swarm_test(test_replicator SOURCES test_replicator.c USES test_replicator_lib manager_visualizer)

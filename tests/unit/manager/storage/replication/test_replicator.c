@@ -147,6 +147,18 @@ static void machine_that_joins_again_keeps_its_copy(void **state)
     assert_int_equal(runs_on(db), 0);
 }
 
+static void standby_whose_join_replaces_its_node_keeps_the_role_before_it_reports(void **)
+{
+    (void)deploy_db();
+    world_replace(&w, 1);
+    world_run(&w, 10);
+    assert_int_equal(record("data")->config->standby, w.nodes[1].key);
+    power(1, true, 30);
+    assert_int_equal(record("data")->config->standby, w.nodes[1].key);
+    assert_int_equal(record("data")->config->state, REPLICA_STATE(PROTECTED));
+    assert_false(has_files(2));
+}
+
 static void problems_last_as_long_as_their_causes(void **state)
 {
     (void)state;
@@ -193,6 +205,7 @@ int main(void)
         TEST(after_a_power_failure_of_both_nodes_both_must_return),
         TEST(missing_image_is_not_created_again),
         TEST(machine_that_joins_again_keeps_its_copy),
+        TEST(standby_whose_join_replaces_its_node_keeps_the_role_before_it_reports),
         TEST(problems_last_as_long_as_their_causes),
         TEST(visualizer_gets_both_nodes_and_the_state),
     };

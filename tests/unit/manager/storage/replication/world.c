@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "manager/trust/machine/machine.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 #include "proto/replica_size.h"
@@ -156,6 +157,20 @@ void world_rejoin(struct world *w, int node)
     model_node_remove(&w->m, w->nodes[node].key);
     join(w, node);
     w->nodes[node].off = false;
+}
+
+void world_replace(struct world *w, int node)
+{
+    const uint64_t former = w->nodes[node].key;
+    struct txn *x;
+
+    world_power(w, node, false);
+    join(w, node);
+    x = model_begin(&w->m);
+    machine_merge(w->m.view, view_node(w->m.view, former), view_node(w->m.view, w->nodes[node].key),
+                  w->m.now_ns, x);
+    model_commit(&w->m, x);
+    model_node_state(&w->m, w->nodes[node].key, NODE_STATE(UNKNOWN));
 }
 
 void world_list_local(struct world *w, int node, const char *name)

@@ -74,6 +74,8 @@ void world_fail_disk(struct world *w, int node);
 void world_repair(struct world *w, int node);
 /** world_rejoin() - remove the node, and let its machine join under a new key. */
 void world_rejoin(struct world *w, int node);
+/** world_replace() - the machine's join replaces its node. It is off until world_power(). */
+void world_replace(struct world *w, int node);
 /** world_list_local() - let @node list only the local volume @name, or none if that is NULL. */
 void world_list_local(struct world *w, int node, const char *name);
 

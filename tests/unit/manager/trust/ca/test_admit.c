@@ -2,6 +2,7 @@
  * Who gets a certificate, of which role and for how long: join, renewal, withdrawal, tokens. */
 #include "tests/unit/manager/trust/ca/caller.h"
 
+#include "common/crypto/machine_proof.h"
 #include "common/rules/node/release.h"
 #include "tests/lib/test_crypto.h"
 
@@ -67,6 +68,25 @@ static void a_request_signed_by_another_key_admits_nobody(void **state)
     ask_join(f, secret_of(f, SW_ROLE_WORKER));
     assert_int_equal(f->answers, 1);
     assert_int_not_equal(f->err.code, 0);
+    assert_int_equal(fake.asked, 0);
+}
+
+static void proof_of_a_machine_for_another_node_admits_nobody(void **state)
+{
+    struct fixture *f = *state;
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__MachineProof *proof = sw_machine_proof_new(&f->sign, f->dh.public_key);
+    Swarm__V1__JoinRequest req = SWARM__V1__JOIN_REQUEST__INIT;
+    Swarm__V1__NodeDescription description = SWARM__V1__NODE_DESCRIPTION__INIT;
+
+    description.release = SW_RELEASE;
+    req.description = &description;
+    req.token_secret = (char *)(uintptr_t)secret_of(f, SW_ROLE_WORKER);
+    req.request = (ProtobufCBinaryData){ f->request_len, f->request };
+    req.machine = proof;
+    dial(f, nullptr, SW_ROLE_NONE);
+    call(f, SWARM__V1__METHOD__METHOD_JOIN, &req.base);
+    assert_int_equal(f->err.code, SW_E_PERMISSION);
     assert_int_equal(fake.asked, 0);
 }
 
@@ -331,6 +351,7 @@ int main(void)
         T(what_was_issued_is_what_is_stored),
         T(a_wrong_secret_admits_nobody),
         T(a_request_signed_by_another_key_admits_nobody),
+        T(proof_of_a_machine_for_another_node_admits_nobody),
         T(an_unknown_availability_is_refused),
         T(no_certificate_leaves_before_the_node_is_stored),
         T(a_caller_may_go_away_while_it_is_admitted),

@@ -2,6 +2,7 @@
  * Which certificates are accepted after key renewals, root rotations and node removals. */
 #include "manager/leader/rotation.h"
 #include "manager/trust/ca/cert_status.h"
+#include "manager/view/node/removal.h"
 #include "tests/unit/manager/trust/ca/caller.h"
 
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -186,7 +187,7 @@ static void revoke_at(struct fixture *f, enum sw_role role, int64_t now_ns)
 
     joined(f, role);
     x = model_begin(&f->m);
-    cert_status_revoke(f->m.view, stored(f), now_ns, x);
+    node_remove(x, f->m.view, stored_node(f), now_ns);
     model_commit(&f->m, x);
 }
 

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * session.c - what the sessions of a node show about its machine, also those that are refused. */
+#include <string.h>
+
+#include "manager/trust/machine/machine.h"
+#include "manager/trust/machine/replace.h"
+#include "manager/view/node/machine.h"
+#include "manager/view/predicates.h"
+#include "proto/pb.h"
+
+static constexpr char RETURNED[] =
+    "a copy of this machine has taken its place; run \"swarm leave --force\" on it, and join again";
+
+static void note_move(const Swarm__V1__Node *was, Swarm__V1__Node *now)
+{
+    Swarm__V1__ReplacedNode entry = SWARM__V1__REPLACED_NODE__INIT;
+    size_t kept = 0;
+
+    if (node_peer_addr(was)[0] == '\0' || strcmp(node_peer_addr(was), node_peer_addr(now)) == 0)
+        return;
+    /* Only the last address counts, because another machine may get an earlier one. */
+    for (size_t i = 0; i < now->n_replaced; i++) {
+        if (now->replaced[i]->key != now->meta->key)
+            now->replaced[kept++] = now->replaced[i];
+        else
+            pb_free(now->replaced[i]);
+    }
+    now->n_replaced = kept;
+    entry.key = was->meta->key;
+    entry.id = was->meta->id;
+    entry.peer_addr = was->description->peer_addr;
+    replace_list(now, &entry);
+}
+
+void machine_register(const struct view *v, const Swarm__V1__Node *was, Swarm__V1__Node *now,
+                      ProtobufCBinaryData machine_key, struct txn *x)
+{
+    const uint64_t machine = machine_of_key(machine_key);
+
+    note_move(was, now);
+    if (machine == 0 || machine_node(v, machine) != nullptr)
+        return;
+    machine_unbind(x, v, was);
+    machine_bind(x, v, machine, was->meta->key);
+    pb_set_bytes(&now->machine_key, machine_key.data, machine_key.len);
+}
+
+/* Return: the index in n->replaced, or n->n_replaced. */
+static size_t find_entry(const Swarm__V1__Node *n, const struct machine_rival *rival)
+{
+    for (size_t i = 0; i < n->n_replaced; i++) {
+        const Swarm__V1__ReplacedNode *e = n->replaced[i];
+
+        if (e->id.len == SW_ID_BYTES && memcmp(e->id.data, rival->node_id->b, SW_ID_BYTES) == 0 &&
+            (e->peer_addr[0] == '\0' || strcmp(e->peer_addr, rival->description->peer_addr) == 0))
+            return i;
+    }
+    return n->n_replaced;
+}
+
+/* The rival's certificate is revoked, so only what is needed to find its volumes is taken from it. */
+static Swarm__V1__NodeDescription *describe_rival(const Swarm__V1__NodeDescription *said,
+                                                  const Swarm__V1__NodeDescription *present)
+{
+    Swarm__V1__NodeDescription d = SWARM__V1__NODE_DESCRIPTION__INIT;
+
+    d.hostname = said->hostname;
+    d.machine_id = said->machine_id;
+    d.volumes = said->volumes;
+    d.n_volumes = said->n_volumes;
+    d.mounts = said->mounts;
+    d.n_mounts = said->n_mounts;
+    d.os = present->os;
+    d.arch = present->arch;
+    d.resources = present->resources;
+    d.engine_version = present->engine_version;
+    d.release = present->release;
+    return pb_clone(&d);
+}
+
+static Swarm__V1__Node *new_rival(const struct view *v, const Swarm__V1__Node *present,
+                                  const struct machine_rival *rival, int64_t now_ns)
+{
+    Swarm__V1__Node *n = pb_new(&swarm__v1__node__descriptor);
+
+    n->spec = pb_new(&swarm__v1__node_spec__descriptor);
+    if (present->spec->annotations != nullptr) {
+        n->spec->annotations = pb_clone(present->spec->annotations);
+        pb_set_string(&n->spec->annotations->name, "");
+    }
+    n->spec_base = 1;
+    n->certificate = pb_new(&swarm__v1__node_certificate__descriptor);
+    n->description = describe_rival(rival->description, present->description);
+    n->status = pb_new(&swarm__v1__node_status__descriptor);
+    n->status->state = SWARM__V1__NODE_STATE__NODE_DOWN;
+    n->status->since_ns = (uint64_t)now_ns;
+    n->status->restored_ns = view_cluster(v)->restored_ns;
+    pb_set_string(&n->status->message, RETURNED);
+    return n;
+}
+
+bool machine_note_return(const struct view *v, const struct view_node *node,
+                         const struct machine_rival *rival, int64_t now_ns, struct txn *x)
+{
+    const uint64_t machine = machine_of_key(rival->spare_key);
+    const bool has_key = machine != 0 && machine_node(v, machine) == nullptr;
+    Swarm__V1__Node *n;
+    uint64_t key;
+    size_t at;
+
+    if (rival->description == nullptr || node->n->description == nullptr)
+        return false;
+    at = find_entry(node->n, rival);
+    if (at == node->n->n_replaced || node->n->replaced[at]->returned)
+        return false;
+    txn_edit_node(x, node)->replaced[at]->returned = true;
+    n = new_rival(v, node->n, rival, now_ns);
+    if (has_key)
+        pb_set_bytes(&n->machine_key, rival->spare_key.data, rival->spare_key.len);
+    key = txn_create(x, VIEW_NODE, n);
+    if (has_key)
+        machine_bind(x, v, machine, key);
+    return true;
+}

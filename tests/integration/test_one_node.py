@@ -1,0 +1,133 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A machine has one node: a join replaces the former one, and a copy of the machine does not."""
+import pathlib
+import re
+import subprocess
+from typing import Any, Iterator
+
+import pytest
+
+from helpers.cli import swarm
+from helpers.lab import ApiError, Lab, make_lab, wait_for
+from helpers.task_files import QUICK, inside
+
+ORIGINAL, CLONE = 2, 3
+
+
+@pytest.fixture
+def lab() -> Iterator[Lab]:
+    lab = make_lab("one-node", 3, join=False, images=())
+    try:
+        swarm(lab, "init", "--advertise-addr", lab.ip(1), "--availability", "pause")
+        swarm(lab, "update", "--dispatcher-heartbeat", "1s")
+        lab.images("busybox")
+        yield lab
+    finally:
+        lab.down()
+
+
+def join(lab: Lab, node: int, role: str = "Worker") -> None:
+    token = lab.api("GET", "/swarm")["JoinTokens"][role]
+    lab.api("POST", "/swarm/join", {"RemoteAddrs": [lab.ip(1)], "JoinToken": token}, node=node, timeout=60)
+
+
+def info(lab: Lab, node: int) -> Any:
+    return lab.api("GET", "/info", node=node)["Swarm"]
+
+
+def states(lab: Lab) -> list[tuple[str, str]]:
+    return sorted((n["Description"]["Hostname"], n["Status"]["State"]) for n in lab.nodes())
+
+
+def copies(lab: Lab) -> list[tuple[str, str]]:
+    return sorted((c["Hostname"], c["State"]) for c in lab.api("GET", "/nodes/volumes/copies"))
+
+
+def rows(lab: Lab, node: int) -> pathlib.Path:
+    """The database's file, once its task runs on that machine."""
+    node_id = info(lab, node)["NodeID"]
+    task, = wait_for("the task", lambda: [t for t in lab.running("db") if t["NodeID"] == node_id], 60)
+    return pathlib.Path(inside(task, "/data/rows"))
+
+
+def start_database(lab: Lab) -> None:
+    join(lab, ORIGINAL)
+    swarm(lab, "node", "update", "--label-add", "disk=ssd", "node2")
+    swarm(lab, "service", "create", *QUICK, "--name", "db", "--mount", "src=db,dst=/data",
+          "--constraint", "node.labels.disk==ssd", "busybox:1", "sleep", "100000")
+    rows(lab, ORIGINAL).write_text("old")
+
+
+def clone_disk(lab: Lab) -> None:
+    """Leaves both machines switched off."""
+    lab.run("kill", ORIGINAL, "all")
+    lab.run("kill", CLONE, "all")
+    subprocess.run(["sh", "-ec", f"rm -rf {CLONE}; cp -a {ORIGINAL} {CLONE}"], cwd=f"/var/lib/swarm-lab/{lab.name}",
+                   check=True, timeout=60)
+
+
+def test_join_replaces_the_former_node_and_a_clone_is_refused(lab: Lab) -> None:
+    start_database(lab)
+    former = info(lab, ORIGINAL)["NodeID"]
+    swarm(lab, "leave", node=ORIGINAL)
+    clone_disk(lab)
+    lab.run("start", ORIGINAL)
+    join(lab, ORIGINAL)
+    assert states(lab) == [("node1", "ready"), ("node2", "ready")]
+    assert info(lab, ORIGINAL)["NodeID"] != former
+    assert lab.api("GET", "/nodes/node2")["Spec"]["Labels"] == {"disk": "ssd"}
+    assert rows(lab, ORIGINAL).read_text() == "old"
+    task = lab.running("db")[0]["ID"]
+
+    lab.run("start", CLONE)
+    with pytest.raises(ApiError, match="has the identity of node node2 .* stay on its disk") as refusal:
+        join(lab, CLONE)
+    assert states(lab) == [("node1", "ready"), ("node2", "ready")]
+    swarm(lab, *re.search(r'run "swarm ([^"]+)"', str(refusal.value))[1].split(), node=CLONE)
+    join(lab, CLONE)
+    assert states(lab) == [("node1", "ready"), ("node2", "ready"), ("node3", "ready")]
+    assert copies(lab) == [("node2", "current"), ("node3", "diverged")]
+    assert [(t["ID"], t["DesiredState"]) for t in lab.running("db")] == [(task, "running")]
+    with pytest.raises(ApiError, match="part of a swarm"):
+        lab.api("POST", "/swarm/new-identity", node=CLONE)
+
+
+@pytest.mark.parametrize("joins", [True, pytest.param(False, marks=pytest.mark.slow)], ids=["joins", "only_starts"])
+def test_tasks_wait_for_a_choice_when_the_original_returns(lab: Lab, joins: bool) -> None:
+    def waits() -> list[str]:
+        return [t["Status"]["Err"] for t in lab.tasks("db") if "waiting for volume" in t["Status"].get("Err", "")]
+
+    start_database(lab)
+    clone_disk(lab)
+    pathlib.Path(f"/var/lib/swarm-lab/{lab.name}/{ORIGINAL}/volumes/db/_data/rows").write_text("old, new")
+    lab.run("start", CLONE)
+    wait_for("the clone as the node", lambda: states(lab) == [("node1", "ready"), ("node3", "ready")], 60)
+    if joins:
+        swarm(lab, "leave", node=CLONE)
+        join(lab, CLONE)
+    assert wait_for("the clone's data", lambda: rows(lab, CLONE).read_text(), 60) == "old"
+
+    lab.run("start", ORIGINAL)
+    assert "it is on node3, but node2 has other data" in wait_for("the wait", waits, 60)[0]
+    wait_for("no task", lambda: not lab.running("db"))
+    wait_for("the refusal", lambda: "swarm leave" in info(lab, ORIGINAL)["Error"])
+    wait_for("no container", lambda: lab.api("GET", "/containers/json", node=ORIGINAL) == [])
+    assert states(lab) == [("node1", "ready"), ("node2", "down"), ("node3", "ready")]
+
+    swarm(lab, "leave", "--force", node=ORIGINAL)
+    join(lab, ORIGINAL)
+    assert states(lab) == [("node1", "ready"), ("node2", "ready"), ("node3", "ready")]
+    assert not lab.running("db")
+    swarm(lab, "volume", "use", "node2/db")
+    assert rows(lab, ORIGINAL).read_text() == "old, new"
+
+
+def test_manager_that_joins_again_takes_the_place_of_its_vote(lab: Lab) -> None:
+    join(lab, 2, "Manager")
+    join(lab, 3, "Manager")
+    swarm(lab, "leave", "--force", node=3)
+    join(lab, 3, "Manager")
+    assert states(lab) == [("node1", "ready"), ("node2", "ready"), ("node3", "ready")]
+    assert all(n["ManagerStatus"]["Reachability"] == "reachable" for n in lab.nodes())
+    lab.run("kill", 2, "all")  # with the former vote, two of four would be left
+    wait_for("a write", lambda: lab.api("POST", "/secrets/create", {"Name": "s", "Data": "eA=="}), 30)
