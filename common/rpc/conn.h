@@ -34,7 +34,7 @@
 #define CONN_SEND_HIGH    (128u * 1024u) /* bytes handed to the transport at a time */
 #define STREAM_DRAIN_MS   30000          /* how long a finished stream may wait for credit */
 #define ANONYMOUS_STREAMS 4u             /* of a peer without a certificate */
-#define ANONYMOUS_MESSAGE (64u * 1024u)
+#define ANONYMOUS_MESSAGE (66u * 1024u)  /* a join with the largest description */
 #define CONN_PARTIAL_MAX  (8u * SW_RPC_MESSAGE_MAX) /* bytes of messages in the making */
 
 enum conn_state {
