@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/client/ssh_session.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -16,6 +17,7 @@
 #include "cli/client/mux.h"
 #include "cli/client/os.h"
 #include "cli/client/ssh.h"
+#include "cli/client/ssh_config.h"
 #include "cli/client/ssh_masters.h"
 #include "common/base/bytes.h"
 #include "common/base/macro.h"
@@ -26,9 +28,18 @@
 #define JUMP_TIMEOUT_S    15u /* ConnectTimeout includes the login to a jump host */
 #define SESSION_TIMEOUT_S 5u  /* on a master that is already logged in */
 #define EXIT_WAIT_MS      2000
+#define PROXY_LOG_MS      100        /* between two looks at the proxy's messages */
 #define TEXT_MAX          (1u << 20) /* bytes before the first response */
 #define SSH_FAILED        255        /* ssh's own exit status */
 #define STATUS_LINE       "HTTP/1."
+
+/* The standard error of the jump host's ssh or of the ProxyCommand, during a login that creates our own
+ * master. It may ask the user to open a URL, so it is printed as it arrives. It is a file because the
+ * proxy outlives this process: it would hold our standard error open, and get SIGPIPE from a pipe. */
+struct ssh_proxy_log {
+    char *path;
+    int fd;
+};
 
 /* ---- processes ------------------------------------------------------------------------------- */
 
@@ -165,15 +176,34 @@ static bool is_cancelled(const struct ssh_target *t)
     return poll(&(struct pollfd){ .fd = t->cancel_fd, .events = POLLIN }, 1, 0) > 0;
 }
 
-/* Appends to @text. Return: false at EOF, at a limit, or if @cancel_fd is readable. */
-static bool read_more(int fd, int cancel_fd, int64_t deadline_ns, struct sw_buf *text)
+static void print_proxy_log(const struct ssh_target *t)
 {
-    struct pollfd p[] = { { .fd = fd, .events = POLLIN }, { .fd = cancel_fd, .events = POLLIN } };
-    int64_t left_ms = (deadline_ns - sw_mono_ns()) / SW_NS_PER_MS;
+    char text[16384];
+    const ssize_t n = t->proxy_log != nullptr ? read(t->proxy_log->fd, text, sizeof(text)) : 0;
+
+    if (n > 0)
+        (void)dprintf(STDERR_FILENO, "%.*s", (int)n, text);
+}
+
+/* Appends to @text. Return: false at EOF, at a limit, or if the login is cancelled. */
+static bool read_more(const struct ssh_target *t, int fd, int64_t deadline_ns, struct sw_buf *text)
+{
+    struct pollfd p[] = { { .fd = fd, .events = POLLIN },
+                          { .fd = t->cancel_fd, .events = POLLIN } };
     char block[4096];
+    int ready = 0;
     ssize_t n;
 
-    if (fd < 0 || left_ms <= 0 || poll(p, SW_ARRAY_LEN(p), (int)left_ms) <= 0 || p[1].revents != 0)
+    while (ready == 0) {
+        const int left_ms = (int)((deadline_ns - sw_mono_ns()) / SW_NS_PER_MS);
+
+        if (fd < 0 || left_ms <= 0)
+            return false;
+        ready = poll(p, SW_ARRAY_LEN(p),
+                     t->proxy_log != nullptr ? SW_MIN(left_ms, PROXY_LOG_MS) : left_ms);
+        print_proxy_log(t);
+    }
+    if (ready < 0 || p[1].revents != 0)
         return false;
     n = read(fd, block, sizeof(block));
     if (n > 0)
@@ -197,7 +227,7 @@ static int run_ssh(const struct ssh_target *t, const char *option, bool logs_in,
     start_session(t, option, !logs_in, &s);
     sw_close_ptr(&s.errors);
     (void)shutdown(s.fd, SHUT_WR);
-    while (read_more(s.fd, t->cancel_fd, deadline_ns, output))
+    while (read_more(t, s.fd, deadline_ns, output))
         continue;
     return stop_session(&s, logs_in && is_cancelled(t) ? 0 : EXIT_WAIT_MS);
 }
@@ -214,53 +244,39 @@ static bool read_config(const struct ssh_target *t, struct sw_buf *config)
     return run_ssh(&same, "-G", false, config) == 0;
 }
 
-/* @config: the output of "ssh -G". @line: "keyword value\n", or its beginning. */
-static bool has_line(const char *config, const char *line)
-{
-    SW_CLEANUP(sw_free_ptr) char *text = cli_printf("\n%s", line);
-
-    return strstr(config, text) != NULL;
-}
-
 /* With BatchMode, Debian's ssh has a default of 300 seconds. */
 static bool has_keepalive(const char *config)
 {
-    return !has_line(config, "serveraliveinterval 0\n") &&
-           !(has_line(config, "serveraliveinterval 300\n") && has_line(config, "batchmode yes\n"));
+    return !ssh_config_has(config, "serveraliveinterval 0\n") &&
+           !(ssh_config_has(config, "serveraliveinterval 300\n") &&
+             ssh_config_has(config, "batchmode yes\n"));
 }
 
-/* "ssh -G" prints the same for "ControlMaster no" and for no setting. So it gets a file that has other
- * defaults after the usual two files; the first value for a keyword is used (ssh_config(5)). */
-static bool configures_sharing(const struct ssh_target *t)
+static enum ssh_sharing probe_sharing(const struct ssh_target *t)
 {
     SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s.conf", t->control_path);
     SW_CLEANUP(sw_buf_fini) struct sw_buf config = SW_BUF_INIT;
-    SW_CLEANUP(sw_close_ptr) int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     struct ssh_target probe = *t;
 
-    (void)dprintf(fd,
-                  "Include \"%s/.ssh/config\" /etc/ssh/ssh_config\nMatch final all\n"
-                  "ControlMaster autoask\nControlPath /unset\nControlPersist 1\n",
-                  ssh_persist_home());
+    if (*t->control_path == '\0')
+        return SSH_SHARING_CONFIGURED;
+    ssh_config_write_probe(path);
     probe.options = (struct strv){ 0 };
     strv_take(&probe.options, cli_printf("-F%s", path));
     (void)read_config(&probe, &config);
     (void)unlink(path);
     strv_fini(&probe.options);
-    return !has_line(sw_buf_str(&config), "controlmaster autoask\n") ||
-           !has_line(sw_buf_str(&config), "controlpath /unset\n") ||
-           !has_line(sw_buf_str(&config), "controlpersist 1\n");
+    return ssh_config_sharing(sw_buf_str(&config));
 }
 
 /* A master would keep forwarded ports and the forwarded agent open after the command. Before OpenSSH
  * 8.4, one started with -N keeps its standard input and error open; SessionType is new in 8.7. */
-static bool may_keep_master(const struct ssh_target *t, const char *config)
+static bool may_keep_master(const char *config)
 {
-    return *t->control_path != '\0' && has_line(config, "sessiontype default\n") &&
-           !has_line(config, "controlpath ") && has_line(config, "forwardagent no\n") &&
-           has_line(config, "tunnel false\n") && !has_line(config, "localforward ") &&
-           !has_line(config, "remoteforward ") && !has_line(config, "dynamicforward ") &&
-           !configures_sharing(t);
+    return ssh_config_has(config, "sessiontype default\n") &&
+           !ssh_config_has(config, "controlpath ") && ssh_config_has(config, "forwardagent no\n") &&
+           ssh_config_has(config, "tunnel false\n") && !ssh_config_has(config, "localforward ") &&
+           !ssh_config_has(config, "remoteforward ") && !ssh_config_has(config, "dynamicforward ");
 }
 
 /* ---- the control master ---------------------------------------------------------------------- */
@@ -279,12 +295,12 @@ static void reset_options(struct ssh_target *t)
     strv_add(&t->options, "-oRemoteCommand=none");
 }
 
-/* Selects @t->master, or a new one if that is NULL. */
+/* Selects @t->master, or a new one if that is NULL and the user allows one. */
 static void use_own_master(struct ssh_target *t)
 {
     if (t->master == NULL && t->link != NULL)
         t->master = ssh_persist_new_socket(t->link);
-    else if (t->master == NULL && *t->control_path != '\0')
+    else if (t->master == NULL && *t->control_path != '\0' && !t->forbids_master)
         t->master = cli_printf("%s.socket", t->control_path);
     reset_options(t);
     text_split("-oControlMaster=auto -oControlPersist=" SSH_PERSIST_S " -x", ' ', &t->options);
@@ -322,14 +338,20 @@ void ssh_log_out(struct ssh_target *t)
 {
     leave_master(t, "-Oexit");
     sw_free(sw_steal(t->link));
+    sw_free(sw_steal(t->config));
     strv_fini(&t->options);
 }
 
 static enum master choose_own_master(struct ssh_target *t, const char *config)
 {
     if (t->master == NULL) {
+        const enum ssh_sharing sharing = probe_sharing(t);
+
+        t->forbids_master = sharing == SSH_SHARING_FORBIDDEN;
         sw_free(t->link);
-        t->link = may_keep_master(t, config) ? ssh_persist_link(config, t->command) : NULL;
+        t->link = sharing == SSH_SHARING_UNSET && may_keep_master(config)
+                      ? ssh_persist_link(config, t->command)
+                      : NULL;
         t->master = t->link != NULL ? ssh_persist_find(t->link) : NULL;
         t->is_kept = t->master != NULL;
     }
@@ -351,7 +373,7 @@ static enum master choose_master(struct ssh_target *t)
     const char *ours = ssh_masters_find(t->destination);
     SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
-    const char *config, *line;
+    const char *config;
 
     if (t->is_kept) /* it may have been retired since */
         leave_master(t, NULL);
@@ -360,30 +382,58 @@ static enum master choose_master(struct ssh_target *t)
         strv_fini(&t->options);
         return MASTER_NEW;
     }
-    config = sw_buf_str(&output);
+    sw_free(t->config);
+    config = t->config = cli_take(&output);
     t->has_keepalive = has_keepalive(config);
     if (t->policy.connect_timeout_s != 0 &&
-        (has_line(config, "proxyjump ") || has_line(config, "proxycommand ")))
+        (ssh_config_has(config, "proxyjump ") || ssh_config_has(config, "proxycommand ")))
         t->policy.connect_timeout_s = SW_MAX(t->policy.connect_timeout_s, JUMP_TIMEOUT_S);
     if (ours != NULL) {
         text_split("-oControlMaster=no -oClearAllForwardings=yes -x -S", ' ', &t->options);
         strv_add(&t->options, ours);
         return MASTER_PROCESS;
     }
-    line = strstr(config, "\ncontrolpath ");
-    if (line != NULL) {
-        line += strlen("\ncontrolpath ");
-        path = cli_strndup(line, strcspn(line, "\n"));
-        if (is_running(t, path))
-            return has_line(config, "controlmaster ask\n") ||
-                           has_line(config, "controlmaster autoask\n")
-                       ? MASTER_ASKING
-                       : MASTER_USER;
-    }
-    if (path == NULL || has_line(config, "controlmaster false\n") ||
-        has_line(config, "controlpersist no\n"))
+    path = ssh_config_value(config, "controlpath");
+    if (path != NULL && is_running(t, path))
+        return ssh_config_has(config, "controlmaster ask\n") ||
+                       ssh_config_has(config, "controlmaster autoask\n")
+                   ? MASTER_ASKING
+                   : MASTER_USER;
+    if (path == NULL || ssh_config_has(config, "controlmaster false\n") ||
+        ssh_config_has(config, "controlpersist no\n"))
         return choose_own_master(t, config);
     return MASTER_NEW;
+}
+
+/* If the next login creates our own master through a proxy, sets @t->proxy_log and adds an option. */
+static void open_proxy_log(struct ssh_target *t)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s.log", t->control_path);
+    SW_CLEANUP(sw_free_ptr) char *option = nullptr;
+    int fd;
+
+    assert(t->proxy_log == nullptr);
+    if (t->master == nullptr || t->policy.unattended)
+        return;
+    option = ssh_config_logged_proxy(t->config, path);
+    fd = option != nullptr ? open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
+    if (fd < 0)
+        return;
+    strv_take(&t->options, sw_steal(option));
+    t->proxy_log = cli_alloc(sizeof(*t->proxy_log));
+    *t->proxy_log = (struct ssh_proxy_log){ sw_steal(path), fd };
+}
+
+static void close_proxy_log(struct ssh_target *t)
+{
+    if (t->proxy_log == nullptr)
+        return;
+    print_proxy_log(t);
+    strv_remove(&t->options, t->options.n - 1);
+    (void)close(t->proxy_log->fd);
+    (void)unlink(t->proxy_log->path);
+    sw_free(t->proxy_log->path);
+    sw_free(sw_steal(t->proxy_log));
 }
 
 /* A master holds the standard error of a session until the server has confirmed its end, and a pipe
@@ -436,7 +486,7 @@ static enum ssh_login negotiate(struct ssh_target *t, int first, struct ssh_sess
     mux_request(text, request, s->sent);
     (void)send(s->fd, text->data, text->len, MSG_NOSIGNAL);
     sw_buf_clear(text);
-    while (read_more(s->fd, t->cancel_fd, deadline_ns, text)) {
+    while (read_more(t, s->fd, deadline_ns, text)) {
         const char *response = find_response(text);
 
         if (response == NULL || strstr(response, "\r\n\r\n") == NULL)
@@ -481,12 +531,17 @@ enum ssh_login ssh_log_in(struct ssh_target *t, int first, struct ssh_session *o
         const bool expects_mux = master == MASTER_KEPT || text_prefix(t->command, "swarm ");
         bool silent;
 
-        if (keeps && !start_kept_master(t, status))
+        if (master == MASTER_NEW)
+            open_proxy_log(t);
+        if (keeps && !start_kept_master(t, status)) {
+            close_proxy_log(t);
             return SSH_LOGIN_FAILED;
+        }
         /* If a master refuses the session, ssh logs in itself, and would prompt under our deadline. */
         start_session(t, master == MASTER_KEPT ? "-oProxyCommand=false" : NULL,
                       master != MASTER_NEW || keeps, out);
         result = negotiate(t, expects_mux ? first : -1, out, deadline_ns, &text);
+        close_proxy_log(t);
         if (result == SSH_LOGIN_MUX) {
             /* A plain session may never end on the server, and would keep its master running. */
             t->is_kept |= keeps && ssh_persist_add(t->link, t->master, &out->account);
@@ -505,6 +560,8 @@ enum ssh_login ssh_log_in(struct ssh_target *t, int first, struct ssh_session *o
         sw_close_ptr(&out->errors);
         if (master == MASTER_KEPT)
             ssh_retire_master(t);
+        else
+            t->forbids_master = probe_sharing(t) == SSH_SHARING_FORBIDDEN;
         use_own_master(t);
     }
     print_errors(out);

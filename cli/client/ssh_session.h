@@ -20,11 +20,14 @@ struct ssh_target {           /* the strings are borrowed */
     struct ssh_policy policy;
     /* Set by ssh_log_in(): */
     struct strv options;
-    bool prints_text;   /* the remote shell prints something before it runs the command */
-    bool has_keepalive; /* the user's configuration says when a connection counts as lost */
-    char *master;       /* the socket of our own master, or NULL */
-    char *link;         /* its name for later commands (ssh_persist.h); NULL if it gets none */
-    bool is_kept;       /* it has got that name, so it is not stopped */
+    bool prints_text;    /* the remote shell prints something before it runs the command */
+    bool has_keepalive;  /* the user's configuration says when a connection counts as lost */
+    bool forbids_master; /* it says "ControlMaster no" or "ControlPath none" */
+    char *config;        /* the output of "ssh -G", or NULL */
+    struct ssh_proxy_log *proxy_log; /* only during a login */
+    char *master;                    /* the socket of our own master, or NULL */
+    char *link;   /* its name for later commands (ssh_persist.h); NULL if it gets none */
+    bool is_kept; /* it has got that name, so it is not stopped */
 };
 
 struct ssh_session {

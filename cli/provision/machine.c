@@ -6,7 +6,7 @@
  * user authenticates once. Its remote command prints who is logged in and then reads standard
  * input, so the connection ends with this process. Every step is another ssh process that uses
  * that connection and has its own exit status. If the API client is already logged in to the
- * machine, its master is used instead.
+ * machine, its master is used instead. If the user's configuration forbids a master, each step logs in.
  */
 #include "cli/provision/machine.h"
 
@@ -21,6 +21,7 @@
 #include "cli/base/text.h"
 #include "cli/client/process.h"
 #include "cli/client/ssh.h"
+#include "cli/client/ssh_config.h"
 #include "cli/client/ssh_masters.h"
 #include "cli/provision/control_socket.h"
 #include "cli/provision/password.h"
@@ -56,7 +57,7 @@ struct machine {
     char *user;
     char address[INET6_ADDRSTRLEN];
     struct control_socket *control; /* NULL unless @master is the control master */
-    char *control_path;
+    char *control_path;             /* NULL if each step logs in */
     struct process master;
     struct login *login;
     const char *sudo;       /* the prefix of commands; "" for none */
@@ -113,8 +114,10 @@ static int command_line(const struct machine *m, bool master, const char *comman
                "-oServerAliveInterval=15 -oServerAliveCountMax=4 -a -x",
                ' ', argv);
     strv_add(argv, master && m->control != NULL ? "-oControlMaster=yes" : "-oControlMaster=no");
-    strv_add(argv, "-S");
-    strv_add(argv, m->control_path);
+    if (m->control_path != NULL) {
+        strv_add(argv, "-S");
+        strv_add(argv, m->control_path);
+    }
     if (m->login->accept_host_key)
         strv_add(argv, "-oStrictHostKeyChecking=accept-new");
     if (ssh_add_destination(argv, m->destination, err) < 0)
@@ -133,6 +136,9 @@ static int run(struct machine *m, const char *command, struct process_io io, str
     SW_CLEANUP(sw_buf_fini) struct sw_buf unused = SW_BUF_INIT;
     SW_CLEANUP(process_fini) struct process p = PROCESS_INIT;
     SW_CLEANUP(strv_fini) struct strv argv = { 0 };
+    const bool logs_in = m->destination != NULL && m->control_path == NULL; /* and may prompt */
+    const struct process_options options = { .no_terminal = !logs_in,
+                                             .errors_terminal = logs_in && isatty(STDERR_FILENO) };
     int r;
 
     if (sw_buf_reserve(&input, m->password.len + 1 + (io.input != NULL ? io.input->len : 0)) ==
@@ -149,8 +155,7 @@ static int run(struct machine *m, const char *command, struct process_io io, str
     io.on_error_line = on_error_line;
     io.arg = said;
     if (command_line(m, false, prefixed, &argv, err) < 0 ||
-        process_start(&p, (const char *const *)argv.v,
-                      (struct process_options){ .no_terminal = true }, err) < 0)
+        process_start(&p, (const char *const *)argv.v, options, err) < 0)
         return err->code;
     r = process_wait(&p, &io, err);
     if (r == SSH_FAILED && m->destination != NULL)
@@ -372,6 +377,53 @@ static int log_in(struct machine *m, struct sw_err *err)
         return login_failure(r, &said, sw_buf_str(&output), err);
     m->user = cli_strdup(strcmp(uid, "0") == 0 ? "" : user);
     read_address(m, sw_buf_str(&output));
+    if (m->destination != NULL && m->control_path == NULL)
+        process_fini(&m->master); /* no step uses its connection */
+    return 0;
+}
+
+/* @path: for a temporary file */
+static bool forbids_master(const char *destination, const char *path)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf config = SW_BUF_INIT;
+    SW_CLEANUP(process_fini) struct process p = PROCESS_INIT;
+    SW_CLEANUP(strv_fini) struct strv argv = { 0 };
+    struct messages unused = { 0 };
+    const struct process_io io = { .output = &config,
+                                   .on_error_line = on_error_line,
+                                   .arg = &unused,
+                                   .timeout_s = LOGIN_TIMEOUT_S }; /* Match exec may prompt */
+    struct sw_err ignored; /* the login fails in the same way, and reports it */
+    bool has_run;
+
+    text_split("ssh -G -F", ' ', &argv);
+    strv_add(&argv, path);
+    ssh_config_write_probe(path);
+    has_run = ssh_add_destination(&argv, destination, &ignored) == 0 &&
+              process_start(&p, (const char *const *)argv.v, (struct process_options){ 0 },
+                            &ignored) == 0 &&
+              process_wait(&p, &io, &ignored) == 0;
+    (void)unlink(path);
+    return has_run && ssh_config_sharing(sw_buf_str(&config)) == SSH_SHARING_FORBIDDEN;
+}
+
+/* Sets @m->control_path, and @m->control if the login is to become the master. */
+static int choose_master(struct machine *m, struct sw_err *err)
+{
+    const char *shared = ssh_masters_find(m->destination);
+
+    if (shared != NULL) {
+        m->control_path = cli_strdup(shared);
+        return 0;
+    }
+    if (control_socket_new(&m->control, err) < 0)
+        return err->code;
+    if (forbids_master(m->destination, control_socket_path(m->control))) {
+        control_socket_free(sw_steal(m->control));
+        return 0;
+    }
+    m->control_path = cli_strdup(control_socket_path(m->control));
+    ssh_masters_add(m->destination, m->control_path);
     return 0;
 }
 
@@ -387,14 +439,9 @@ int machine_open(struct machine **out, const char *destination, const char *name
     m->login = login;
     m->sudo = "";
     if (destination != NULL) {
-        const char *shared = ssh_masters_find(destination);
-
-        if (shared == NULL && control_socket_new(&m->control, err) < 0)
-            return err->code;
-        m->control_path = cli_strdup(shared != NULL ? shared : control_socket_path(m->control));
-        if (shared == NULL)
-            ssh_masters_add(destination, m->control_path);
         m->destination = cli_strdup(destination);
+        if (choose_master(m, err) < 0)
+            return err->code;
     }
     if (log_in(m, err) < 0)
         return err->code;

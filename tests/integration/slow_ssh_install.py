@@ -124,7 +124,7 @@ def test_add_reports_a_closed_data_port_and_completes_when_repeated(lab, machine
     machines.sh(5, "nft 'table inet t { chain c { type filter hook input priority -400; udp dport 4789 drop; }; }'")
     (machines.share / "password").write_text(PASSWORD + "\n")
     add = f"swarm node add --sudo-password-file /mnt/share/password bob@{lab.ip(5)}"
-    machines.client("printf 'Host *\\nControlMaster no\\n' >>.ssh/config")  # strace would wait for a kept master
+    machines.client("printf 'Host *\\nControlPersist no\\n' >>.ssh/config")  # strace would wait for a kept master
     trace = "strace -f -v -s 100000 -e trace=execve -o"
     with background(machines, 5, f"exec {trace} /mnt/share/remote.trace -p $(cat /run/sshd.pid)"):
         output = machines.client(f"{trace} /mnt/share/local.trace {add} --timeout 1s", status=1)

@@ -146,6 +146,36 @@ def test_configuration_of_the_user_prevents_a_kept_login(machines: Machines, lin
         machines.client(f"{PS}; {PS}")
 
 
+@pytest.mark.parametrize("line", ["ControlMaster no", "ControlPath none"])
+def test_no_master_is_started_if_the_user_forbids_it(machines: Machines, line: str) -> None:
+    """ssh_config(5) gives LocalCommand to each new login, but not to a session of a master."""
+    config = f"{line}\nPermitLocalCommand yes\nLocalCommand echo >>/root/logins"
+    counting = """case "$*" in *-G*) ;; *) echo >>/root/runs ;; esac; exec /usr/bin/ssh "$@\""""
+    with file(machines, 2, ".ssh/config", config), file(machines, 2, "/usr/local/bin/ssh", f"#!/bin/sh\n{counting}"):
+        runs, new = machines.client(f"""chmod +x /usr/local/bin/ssh; rm -f runs logins
+            swarm -H {STOCK} ps >/dev/null; cd /mnt/share/current; swarm init ann@{HOST} >/dev/null 2>&1
+            wc -l </root/runs; wc -l </root/logins""").split()
+    assert runs == new and int(runs) > 4
+    wait_for("nothing left on the laptop", lambda: machines.client(LEFT) == "")
+
+
+@pytest.mark.parametrize("line", ["", "ControlPersist no", "ControlMaster no"], ids=["kept", "temporary", "none"])
+def test_message_of_a_proxy_is_shown(machines: Machines, line: str) -> None:
+    expired = "ProxyCommand sh -c 'echo \"the token for %h has expired\" >&2'"
+    with file(machines, 2, ".ssh/config", f"{line}\n{expired}"), logins(machines, 0):
+        assert machines.client(PS, 1).count(f"the token for {HOST} has expired") == 1
+        assert "has expired" in machines.client(f"cd /mnt/share/current; swarm init ann@{HOST}", 1)
+    with file(machines, 2, ".ssh/config", f"{line}\n{JUMP.replace('Jump jump', 'Jump jump,jump:23')}"):
+        with logins(machines, 1):
+            assert "Connection refused" in machines.client(PS, 1)
+
+
+def test_instruction_of_a_proxy_is_shown_while_it_waits(machines: Machines) -> None:
+    waits = "echo open the URL >&2; until grep -q URL /root/out; do sleep 0.1; done; exec ssh -F none -W %h:%p ann@%h"
+    with file(machines, 2, ".ssh/config", f"ProxyCommand sh -c '{waits}'"), logins(machines, 2):
+        assert machines.client(f"timeout 20 {PS} -q >out 2>&1; cat out") == "open the URL\n"
+
+
 def test_no_login_is_kept_with_an_old_openssh(machines: Machines) -> None:
     old = """case "$*" in -G*) /usr/bin/ssh "$@" | grep -v ^sessiontype ;; *) exec /usr/bin/ssh "$@" ;; esac"""
     with file(machines, 2, "/usr/local/bin/ssh", f"#!/bin/sh\n{old}"), logins(machines, 2):
