@@ -354,6 +354,10 @@ static int merge_unit(struct unit *u, struct yn *files, struct yn **out, struct 
         return err->code;
     services = yn_get(*out, "services");
     for (size_t i = 0; services != NULL && i < services->n; i++) {
+        const struct yn *steps = yn_get(services->items[i].value, "pre_start");
+
+        for (size_t k = 0; k < yn_count(steps); k++)
+            resolve_variables(yn_get(steps->items[k].value, "environment"), &u->world);
         complete_build(yn_get(services->items[i].value, "build"), u->dir, &u->world);
         resolve_variables(yn_get(services->items[i].value, "environment"), &u->world);
     }
@@ -437,7 +441,9 @@ static int load(const struct project_options *o, struct strv *paths, json_t *ina
         return err->code;
     named.name = u.name = name;
     named.world = &u.world;
-    if (merge_unit(&u, files, &root, err) < 0 || resolve_project(root, &named, inactive, err) < 0)
+    if (merge_unit(&u, files, &root, err) < 0 ||
+        pre_start_expand(yn_get(root, "services"), err) < 0 ||
+        resolve_project(root, &named, inactive, err) < 0)
         return err->code;
     *out = sw_steal(root);
     return 0;

@@ -13,6 +13,9 @@ void resolve_variables(struct yn *variables, const struct compose_world *w);
  * Return: 0; SW_E_INVALID. */
 [[nodiscard]] int resolve_project(struct yn *root, const struct project_options *o,
                                   json_t *inactive, struct sw_err *err);
+/** pre_start_expand() - add a service to the merged @services (may be NULL) for each entry of a "pre_start",
+ * and remove that key. Return: 0; SW_E_INVALID. */
+[[nodiscard]] int pre_start_expand(struct yn *services, struct sw_err *err);
 /** model_of() - the value @n of the row @s as part of the model. Returned. */
 json_t *model_of(const struct yn *n, const struct schema *s);
 /** model_add_extensions() - add the top-level "x-" keys of @root to @model, for "compose config".

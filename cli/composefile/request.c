@@ -294,7 +294,8 @@ static json_t *endpoint_of(const json_t *attachment, const struct request_names 
 
     js_append_str(aliases, names->container);
     if (names->service != NULL) {
-        js_append_str(aliases, names->service);
+        if (!json_is_false(js_get(attachment, "use_service_name_alias")))
+            js_append_str(aliases, names->service);
         json_array_extend(aliases, js_get(attachment, "aliases"));
     }
     if (names->links.n > 0)

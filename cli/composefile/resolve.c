@@ -351,13 +351,23 @@ static int check_values(const struct yn *service, struct sw_err *err)
     return 0;
 }
 
+/* Every container starts with the umask 022. */
+static int check_umask(struct yn *service, struct sw_err *err)
+{
+    SW_CLEANUP(yn_free_ptr) struct yn *mask = yn_take(service, "umask");
+
+    if (mask != nullptr && strcmp(yn_text(mask), "022") != 0)
+        return yn_fail(mask, err, "only 022 is supported; to get another one, " SCHEMA_SET_UMASK);
+    return 0;
+}
+
 static int resolve_service(struct resolver *s, struct yn *service)
 {
     if (s->o->for_stack)
         yn_del(service, "expose");
     set_defaults(service);
     add_implied_dependencies(service);
-    if (check_values(service, s->err) < 0 ||
+    if (check_values(service, s->err) < 0 || check_umask(service, s->err) < 0 ||
         read_pair_files(s, service, "env_file", "environment") < 0 ||
         read_pair_files(s, service, "label_file", "labels") < 0 || use_networks(s, service) < 0 ||
         use_sources(s, yn_get(service, "volumes"), "volumes") < 0 ||

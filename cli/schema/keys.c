@@ -72,7 +72,13 @@
 #define DRIVER_OPTS           OPTIONS("driver_opts", YES | STACK_NAMES)
 #define EXTERNAL              BOOL("external", YES, .members = external, KINDS(K_BOOL | K_MAP))
 
-#define NO_MODELS     "there is no Docker Model Runner"
+#define NO_MODELS "there is no Docker Model Runner"
+#define USE_SERVICES                                                                               \
+    "move each job to services, without its triggers\n"                                            \
+    "  To run it on a schedule, add: deploy: {mode: replicated-job, labels: {swarm.cron: \"0 3 * " \
+    "* *\"}}\n"                                                                                    \
+    "  To run it only by hand, add: deploy: {replicas: 0}\n"                                       \
+    "  Then use \"swarm service run STACK_NAME COMMAND\", or \"swarm compose run NAME\"."
 #define USE_RESOURCES .stack.forbidden = "Set resource limits using deploy.resources"
 
 /* ---- parts of a service ---------------------------------------------------------------------- */
@@ -188,6 +194,7 @@ static const struct schema attachment[] = {
     STRING("link_local_ips", DROPPED, LIST),
     STRING("mac_address", DROPPED),
     INT("priority", DROPPED),
+    BOOL("use_service_name_alias", YES, PRINT_ZERO),
     END,
 };
 static const struct schema port[] = {
@@ -370,6 +377,7 @@ const struct schema schema_service[] = {
     STRING("pull_policy", IGNORED | UNORDERED,
            .choices =
                "always, never, missing, if_not_present, build, daily, weekly, every_DURATION"),
+    UNSUPPORTED("pull_refresh_after", "write pull_policy: every_DURATION, such as every_12h"),
     BOOL("read_only", YES),
     STRING("restart", IGNORED),
     STRING("runtime", DROPPED),
@@ -386,6 +394,7 @@ const struct schema schema_service[] = {
     BOOL("tty", YES),
     MAP("ulimits", YES, ulimit, NAMED, .flags = SCHEMA_REPLACE, .short_key = "single",
         ITEMS(K_INT | K_MAP)),
+    ROW("umask", FILE_MODE, NO, .stack.forbidden = "Instead, " SCHEMA_SET_UMASK),
     BOOL("use_api_socket", DROPPED),
     STRING("user", YES),
     STRING("userns_mode", IGNORED),
@@ -401,7 +410,9 @@ const struct schema schema_service[] = {
                               "`volumes` option and reference it from each service that shares it "
                               "using the service-level `volumes` option."),
     STRING("working_dir", YES),
-    UNSUPPORTED("pre_start", "depend on a service with service_completed_successfully"),
+    MAP("pre_start", NO, schema_service, LIST, .flags = SCHEMA_OVERRIDES,
+        .stack.forbidden = "Deploy the file with `swarm deploy`, which runs these steps."),
+    BOOL("per_replica", NO), /* only in an entry of pre_start */
     MAP("post_start", DROPPED, hook, LIST),
     MAP("pre_stop", DROPPED, hook, LIST),
     END,
@@ -469,6 +480,7 @@ static const struct schema root[] = {
     SECTION("secrets", secret_or_config, expand_external, K_MAP),
     SECTION("configs", secret_or_config, expand_external, K_MAP),
     UNSUPPORTED("models", NO_MODELS),
+    UNSUPPORTED("jobs", USE_SERVICES),
     END,
 };
 

@@ -121,7 +121,7 @@ int merge_finish(struct yn *n, const struct schema *s, struct sw_err *err)
 
         if (n->kind == YN_MAP && n->items[i].value->tag == YN_RESET)
             yn_del(n, n->items[i].key);
-        else if (*child.key == '\0') /* an extension */
+        else if (*child.key == '\0' /* an extension */ || (child.flags & SCHEMA_OVERRIDES) != 0)
             i++;
         else if (merge_finish(n->items[i++].value, &child, err) < 0)
             return err->code;

@@ -43,6 +43,8 @@ enum {
     SCHEMA_PRINT_FALSE = 1 << 6,   /* true by default, so it is in the model only if false */
     SCHEMA_PRINT_CAPITAL = 1 << 7, /* its key in the model starts with a capital letter */
     SCHEMA_PRINT_SORTED = 1 << 8,  /* a list of strings that is sorted in the model */
+    SCHEMA_OVERRIDES =
+        1 << 9, /* it is merged into another value later, so it keeps its "!reset" tags */
 };
 
 enum {
@@ -59,6 +61,8 @@ enum {
 };
 
 #define STACK_USE_CONFIG "Run `compose config` on this file and deploy its output."
+#define SCHEMA_SET_UMASK                                                                           \
+    "set it in the command, as in: command: [sh, -c, \"umask 027 && exec PROGRAM\"]"
 
 struct stack_column {
     unsigned flags;
@@ -89,7 +93,7 @@ struct schema {
     /* The remaining fields apply to compose files only. */
     const char *default_value; /* in the model if no file sets the key */
     const char *choices;       /* all valid strings, as "a, b" */
-    const char *unsupported;   /* why the key is refused */
+    const char *unsupported;   /* why the key is refused; also in a stack file that lacks it */
     /* The identity of a list item (returned). Of items with equal identity the last one wins. */
     char *(*identity)(const struct yn *item);
 };

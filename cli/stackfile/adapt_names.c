@@ -47,7 +47,7 @@ static int rename_services(const struct adapter *a)
         if (yn_get(a->services, name) != NULL)
             return yn_fail(a->services->items[i].value, a->err,
                            "in a cluster its name is %s, like that of another service", name);
-        adapt_add_alias(a->services->items[i].value, key);
+        adapt_add_name(a->services->items[i].value, key);
         rename_key(a->services, key, name);
         for (size_t k = 0; k < a->services->n; k++)
             rename_key(yn_get(a->services->items[k].value, "depends_on"), key, name);

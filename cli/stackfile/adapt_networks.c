@@ -150,7 +150,7 @@ static void adapt_attachments(const struct adapter *a, struct yn *service, json_
 
 /* ---- DNS names ------------------------------------------------------------------------------- */
 
-void adapt_add_alias(struct yn *service, const char *alias)
+static void add_alias(struct yn *service, const char *alias, bool is_own_name)
 {
     struct yn *all = yn_get(service, "networks");
     const char *mode = yn_text(yn_get(service, "network_mode"));
@@ -162,9 +162,20 @@ void adapt_add_alias(struct yn *service, const char *alias)
             yn_ensure(yn_ensure(all, all->items[i].key, YN_MAP), "aliases", YN_SEQ);
         json_auto_t *present = yn_strings(aliases);
 
-        if (!js_array_has(present, alias))
+        if (!js_array_has(present, alias) &&
+            (!is_own_name || compose_has_name_alias(all->items[i].value)))
             yn_append(aliases, yn_string(alias, service));
     }
+}
+
+void adapt_add_alias(struct yn *service, const char *alias)
+{
+    add_alias(service, alias, false);
+}
+
+void adapt_add_name(struct yn *service, const char *name)
+{
+    add_alias(service, name, true);
 }
 
 /* The alias of a link becomes visible to all services, so it must have one meaning.

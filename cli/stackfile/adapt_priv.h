@@ -25,6 +25,8 @@ void adapt_collect(const struct adapter *a, int result);
 void adapt_refuse(const struct adapter *a, const struct yn *map, const struct refused_key *keys);
 /** adapt_add_alias() - give @service the DNS name @alias on all its networks. */
 void adapt_add_alias(struct yn *service, const char *alias);
+/** adapt_add_name() - likewise for its own name, which is left out where use_service_name_alias is false. */
+void adapt_add_name(struct yn *service, const char *name);
 
 void adapt_networks(const struct adapter *a); /* and ports and DNS names */
 void adapt_mounts(const struct adapter *a);

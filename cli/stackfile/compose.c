@@ -190,3 +190,10 @@ void compose_warn(const struct compose_world *world, const char *fmt, ...)
     if (world->warn != NULL)
         world->warn(world->arg, text);
 }
+
+bool compose_has_name_alias(const struct yn *attachment)
+{
+    const struct yn *given = yn_get(attachment, "use_service_name_alias");
+
+    return given == nullptr || yn_is_true(given);
+}

@@ -60,4 +60,8 @@ char *compose_scope(const char *stack, const char *name);
 void compose_warn(const struct compose_world *world, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 
+/** compose_has_name_alias() - whether a service's name resolves on the network of its @attachment, which
+ * may be NULL. */
+bool compose_has_name_alias(const struct yn *attachment);
+
 #endif

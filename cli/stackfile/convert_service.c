@@ -266,7 +266,7 @@ static json_t *attachment(struct convert *x, const char *service, const char *ke
     js_set_str(a, "Target", target);
     if (yn_get(v, "aliases") != NULL)
         json_object_set_new(a, "Aliases", yn_strings(yn_get(v, "aliases")));
-    if (is_user_defined(target))
+    if (is_user_defined(target) && compose_has_name_alias(v))
         js_append_str(js_arr(a, "Aliases"), service);
     if (yn_get(v, "driver_opts") != NULL)
         json_object_set_new(a, "DriverOpts", convert_map(yn_get(v, "driver_opts")));

@@ -106,8 +106,12 @@ static int check_map(struct yn *n, const struct schema *s, const char *path, str
         char *down = cli_printf("%s%s%s", path, *path != '\0' ? "." : "", key);
 
         if (s->container == SCHEMA_SINGLE && schema_member(s, key, STACK_FILE) == NULL) {
+            const struct schema *row = schema_member(s, key, COMPOSE_FILE);
+
             if (text_prefix(key, "x-"))
                 continue;
+            if (row != NULL && row->unsupported != NULL)
+                return yn_fail(value, err, "%s is not supported: %s", key, row->unsupported);
             return unknown_key(value, path, key, err);
         }
         if (s->container == SCHEMA_NAMED && (s->stack.flags & STACK_NAMES) != 0 &&

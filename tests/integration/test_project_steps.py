@@ -82,3 +82,21 @@ def test_rollback_waits_for_a_running_step_and_names_the_command_that_ends_it(la
     swarm(lab, *command.split())
     wait_content(lab, "hang_web", "/app/code", "1")
     wait_for("the rollback", lambda: lab.api("GET", "/stacks/hang")["State"] == "done", 60)
+
+
+def test_pre_start_runs_in_order_with_the_built_image_and_a_failure_keeps_the_old_task(lab, tmp_path):
+    def project(end):
+        steps = [{"command": ["sh", "-c", f"sleep 0.3; echo $$BUILT >>/data/log; {end}"]},
+                 {"image": "busybox:1", "command": ["sh", "-c", "echo second $$BUILT >>/data/log"]}]
+        web = service("echo web >>/data/log; exec sleep 1000", "data:/data", build=".", pre_start=steps,
+                      environment={"END": end})
+        del web["image"]
+        commit(tmp_path, {"Dockerfile": "FROM busybox:1\nENV BUILT=first\n",
+                          "compose.yaml": json.dumps({"services": {"web": web}, "volumes": {"data": {}}})})
+
+    project("true")
+    swarm(lab, "deploy", "pre", cwd=tmp_path)
+    before = wait_content(lab, "pre_web", "/data/log", "first\nsecond\nweb\n")
+    project("echo no such table; exit 1")
+    assert "no such table" in swarm(lab, "deploy", "pre", cwd=tmp_path, status=1).stderr
+    assert wait_content(lab, "pre_web", "/data/log", "first\nsecond\nweb\nfirst\n") == before

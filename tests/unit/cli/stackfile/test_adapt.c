@@ -283,6 +283,90 @@ static void what_cannot_work_is_refused_by_name(void **state)
     }
 }
 
+static void entry_of_pre_start_becomes_a_step(void **state)
+{
+    static const char text[] =
+        "services:\n"
+        "  db: {image: d}\n"
+        "  web:\n"
+        "    image: i\n"
+        "    restart: always\n"
+        "    user: app\n"
+        "    ports: ['80:80']\n"
+        "    labels: {a: b}\n"
+        "    environment: {A: '1', B: '2'}\n"
+        "    volumes: ['/srv:/data:ro']\n"
+        "    depends_on: [db]\n"
+        "    networks: {default: {aliases: [www]}}\n"
+        "    deploy:\n"
+        "      replicas: 3\n"
+        "      placement: {constraints: [node.role==worker]}\n"
+        "      labels: {swarm.route: a.test, swarm.mount./data: shared}\n"
+        "    pre_start:\n"
+        "      - {command: migrate, environment: [B=3, HOME], per_replica: false}\n"
+        "      - {image: j, user: !reset null, volumes: ['/srv:/data']}\n";
+
+    (void)state;
+    check_nth(text, 1, "Name", "'p_web-pre-start-1'");
+    check_nth(text, 1, CONTAINER "Image", "'i'");
+    check_nth(text, 1, CONTAINER "Args", "['migrate']");
+    check_nth(text, 1, CONTAINER "User", "'app'");
+    check_nth(text, 1, CONTAINER "Env", "['A=1','B=3','HOME=/home/u']");
+    check_nth(text, 1, CONTAINER "Labels", "{'com.docker.stack.namespace':'p'}");
+    check_nth(text, 1, CONTAINER "Healthcheck.Test", "['NONE']");
+    check_nth(text, 1, TASK "RestartPolicy", "{'Condition':'none'}");
+    check_nth(text, 1, TASK "Placement.Constraints", "['node.role==worker']");
+    check_nth(text, 1, TASK "Networks", "[{'Aliases':['web-pre-start-1'],'Target':'p_default'}]");
+    check_nth(text, 1, "EndpointSpec.Ports", "");
+    check_nth(text, 1, "Mode.Replicated.Replicas", "");
+    check_nth(text, 2, CONTAINER "User", "");
+    check_nth(text, 2, CONTAINER "Mounts", "[{'Source':'/srv','Target':'/data','Type':'bind'}]");
+    check_nth(text, 2, "Labels",
+              "{'com.docker.stack.image':'j','com.docker.stack.namespace':'p',"
+              "'swarm.depends-on':'p_db:started,p_web-pre-start-1:completed','swarm.mount./"
+              "data':'shared',"
+              "'swarm.resume-after-reboot':'false'}");
+    check_nth(text, 3, "Name", "'p_web'");
+    check_nth(WEB("scale: 0, pre_start: [{command: c}]"), 1, "Name", "");
+}
+
+static void name_alias_can_be_left_out(void **state)
+{
+    static const char text[] =
+        "networks: {a: {}, b: {}}\n"
+        "services: {my.db: {image: i, umask: 022, networks: "
+        "{a: {use_service_name_alias: false, aliases: [x]}, b: {use_service_name_alias: true}}}}";
+
+    (void)state;
+    check(text, TASK "Networks",
+          "[{'Aliases':['x'],'Target':'p_a'},{'Aliases':['my.db','my-db'],'Target':'p_b'}]");
+}
+
+static void refusal_of_a_recent_key_says_what_to_write(void **state)
+{
+    static const char *const cases[][2] = {
+        { WEB("umask: 027"), "command: [sh, -c, \"umask 027 && exec PROGRAM\"]" },
+        { WEB("umask: '0'"), "only 022 is supported" },
+        { WEB("pull_refresh_after: 1h"), "every_12h" },
+        { WEB("") "jobs: {j: {image: i, triggers: {manual: true}}}",
+          "\"swarm compose run NAME\"." },
+        { WEB("pre_start: [{per_replica: true}]"), "pre_start.0.per_replica: a step runs once" },
+        { WEB("pre_start: [{ports: [80]}]"), "only a service can have this key" },
+        { WEB("pre_start: [{pre_start: [{}]}]"), "only a service can have this key" },
+        { WEB("pre_start: [{comand: c}]"), "additional property comand" },
+        { WEB("per_replica: true"), "only an entry of pre_start" },
+        { "services: {a: {image: i, pre_start: [{}]}, a-pre-start-1: {image: i}}", "rename" },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        SW_CLEANUP(result_fini) struct result r = convert(cases[i][0]);
+
+        if (r.wanted != NULL || strstr(r.err.msg, cases[i][1]) == NULL)
+            fail_msg("%s: \"%s\"", cases[i][0], r.err.msg);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -297,6 +381,9 @@ int main(void)
         cmocka_unit_test(only_secrets_of_services_and_routes_are_stored),
         cmocka_unit_test(relative_mounts_are_listed_also_after_volumes_from),
         cmocka_unit_test(what_cannot_work_is_refused_by_name),
+        cmocka_unit_test(entry_of_pre_start_becomes_a_step),
+        cmocka_unit_test(name_alias_can_be_left_out),
+        cmocka_unit_test(refusal_of_a_recent_key_says_what_to_write),
     };
 
     js_setup();
