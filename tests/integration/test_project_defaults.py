@@ -247,6 +247,23 @@ def test_files_and_secrets_are_as_on_the_laptop(lab, tmp_path):
     assert swarm(lab, "service", "exec", "files_app", "stat", "-c", "%u:%g %s", "/d/f").stdout == "1000:1001 4\n"
 
 
+def test_missing_source_of_a_read_only_mount_does_not_stop_the_task(lab, tmp_path, tmp_path_factory):
+    """The first deploy uses the long syntax, which creates nothing."""
+    def deploy_with(mount, status):
+        (tmp_path / "compose.yaml").write_text(f"""services:
+  web: {{image: 'busybox:1', command: sleep 1000, stop_grace_period: 0s, volumes: [{mount}],
+        deploy: {{update_config: {{monitor: 1ms}}, restart_policy: {{delay: 10ms}}}}}}""")
+        return swarm(lab, "deploy", "missing", cwd=tmp_path, status=status)
+
+    path = tmp_path_factory.mktemp("host") / "media"
+    long_syntax = f"{{type: bind, source: '{path}', target: /media, read_only: true}}"
+    assert "bind source path does not exist" in deploy_with(long_syntax, 1).stderr
+    deploy_with(f"'{path}:/media:ro', '/etc/timezone:/etc/timezone'", 0)
+    mounts = lab.service("missing_web")["Spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"]
+    assert [m["BindOptions"]["CreateMountpoint"] for m in mounts] == [True, True] and path.is_dir()
+    swarm(lab, "stack", "rm", "missing")
+
+
 def test_refusals_say_what_to_do(lab, tmp_path):
     write(tmp_path, {"dist/app.js": "built"})
     services = {"web": service(volumes=["./dist:/www"])}

@@ -134,6 +134,15 @@ static int protect_source(const Swarm__V1__ShimMount *mt, int fd)
     return mounts_set_attr(fd, !mt->non_recursive && !mt->read_only_top, MOUNT_ATTR_RDONLY, 0);
 }
 
+/* Many Compose files mount these files, and some systems lack them. Docker creates a directory in their place,
+ * which damages the node and cannot be mounted on the image's file. */
+static bool is_optional_file(const Swarm__V1__ShimMount *mt)
+{
+    return mt->create_source &&
+           (same_path(mt->source, "/etc/localtime") || same_path(mt->source, "/etc/machine-id") ||
+            same_path(mt->source, "/etc/timezone"));
+}
+
 static int open_source(const Swarm__V1__ShimMount *mt, struct sw_err *err)
 {
     unsigned flags = OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | (mt->non_recursive ? 0 : AT_RECURSIVE);
@@ -197,6 +206,9 @@ static int open_sources(const Swarm__V1__ShimSpec *spec, const int *fs, struct m
             (void)userns_map_mount(m->users, fs[i], "", &(struct sw_err){ 0 });
             continue;
         }
+        if (is_optional_file(spec->mounts[i]) && access(spec->mounts[i]->source, F_OK) < 0 &&
+            errno == ENOENT)
+            continue;
         m->source[i] = open_source(spec->mounts[i], err);
         if (m->source[i] < 0)
             return m->source[i];
@@ -331,7 +343,7 @@ static int attach_all(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct 
 
         if (mt->file[0] != '\0' && mt->target[0] != '/')
             continue; /* an environment variable */
-        if (mt->subpath_optional && m->source[i] < 0)
+        if ((mt->subpath_optional || is_optional_file(mt)) && m->source[i] < 0)
             continue;
         if (mt->tmpfs)
             m->source[i] = new_tmpfs(mt, &m->users->map);

@@ -60,6 +60,29 @@ static bool project_writes_to(const struct deploy *d, const char *path)
     return false;
 }
 
+/* If swarmd's node lacks one of these, the container starts without the mount. */
+static bool is_optional_file(const struct deploy *d, const char *path)
+{
+    return d->is_swarmd && text_prefix(path, "/etc/") && is_system_path(path);
+}
+
+static bool may_create_directory(const struct deploy *d, const json_t *mount)
+{
+    const char *source = js_str(mount, "Source");
+
+    return !is_system_path(source) && !text_suffix(source, ".sock") &&
+           (js_bool(mount, "ReadOnly") || project_writes_to(d, source));
+}
+
+/* The deployed service may have been rejected for the lack of a path that it only reads. */
+static bool may_have_failed_on(const struct deploy *d, const char *service, const json_t *mount)
+{
+    const char *source = js_str(mount, "Source");
+
+    return js_is(d->record, "State", "failed") && js_is(d->record, "Failure.Service", service) &&
+           (is_optional_file(d, source) || !project_writes_to(d, source));
+}
+
 static void create_host_path(const struct deploy *d, const json_t *spec, json_t *mount,
                              const json_t *old)
 {
@@ -70,10 +93,13 @@ static void create_host_path(const struct deploy *d, const json_t *spec, json_t 
     if (!js_array_has(json_object_get(js_get(d->wanted, "creatable"), name), target) ||
         json_object_get(json_object_get(js_get(d->wanted, "relative"), name), target) != NULL)
         return;
-    if (old != NULL && js_is(old, "Source", source)) {
+    if (js_is(old, "Source", source) &&
+        (js_bool(old, CREATES) || !may_have_failed_on(d, name, mount))) {
         if (js_bool(old, CREATES))
             js_set_bool(mount, CREATES, true);
-    } else if (!is_system_path(source) && project_writes_to(d, source)) {
+    } else if (is_optional_file(d, source)) {
+        js_set_bool(mount, CREATES, true);
+    } else if (may_create_directory(d, mount)) {
         js_set_bool(mount, CREATES, true);
         escape_print_line(
             stdout, "%s: not sent; service %s gets an empty directory if its node lacks this path",

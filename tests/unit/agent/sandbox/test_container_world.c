@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * What a program sees: names, users, files, namespaces. */
+#include <sched.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -7,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -238,6 +240,32 @@ static void binds_and_tmpfs_are_mounted(void **state)
     assert_string_equal(sw_buf_str(&b->out), "1024\n700\nmade\n");
     assert_non_null(strstr(sw_buf_str(&b->errout), "Read-only file system"));
     assert_int_equal(access(file, F_OK), 0);
+}
+
+/* The node's /etc is an empty tmpfs, in a mount namespace of this process. */
+static void missing_timezone_file_of_the_node_is_not_created(void **state)
+{
+    struct box *b = box_needed(state);
+    struct container_mount m = { .source = "/etc/timezone",
+                                 .target = "/etc/group",
+                                 .create_source = true };
+    struct container_spec spec;
+    const char *argv[4];
+    bool is_created;
+    int status;
+
+    box_sh(b, &spec, argv, "head -c 4 /etc/group");
+    spec.mounts = &m;
+    spec.mounts_len = 1;
+    assert_int_equal(unshare(CLONE_NEWNS), 0);
+    assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+    assert_int_equal(mount("none", "/etc", "tmpfs", 0, NULL), 0);
+    status = box_run(b, &spec);
+    is_created = access("/etc/timezone", F_OK) == 0;
+    assert_int_equal(umount2("/etc", MNT_DETACH), 0);
+    assert_int_equal(status, 0);
+    assert_false(is_created);
+    assert_string_equal(box_out(b), "root");
 }
 
 static void a_fresh_volume_starts_with_the_images_files(void **state)
@@ -516,6 +544,8 @@ int main(void)
         BOX_CASE(dev_shm_follows_the_ipc_namespace),
         BOX_CASE(nothing_is_mounted_on_the_host),
         BOX_CASE(init_forwards_signals_and_reaps),
+        /* Last, because the process stays in its new mount namespace. */
+        BOX_CASE(missing_timezone_file_of_the_node_is_not_created),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
