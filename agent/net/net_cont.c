@@ -18,6 +18,7 @@
 #include "agent/net/netlink/ns.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
+#include "common/rules/limit.h"
 
 #define CONT_WAIT_STEP_MS 100
 #define DELETE_LINKS_MS   1000
@@ -284,8 +285,9 @@ static int attach_check(const struct net_attach *a, struct sw_err *err)
 {
     if (a->container_id == NULL || a->container_id[0] == '\0')
         return sw_err_set(err, SW_E_INVALID, "container without id");
-    if (a->n_attachments >= NET_IFACE_MAX)
-        return sw_err_set(err, SW_E_INVALID, "more than %d networks", NET_IFACE_MAX - 1);
+    static_assert(SW_NETWORKS_MAX < NET_IFACE_MAX, "the gateway needs an interface too");
+    if (a->n_attachments > SW_NETWORKS_MAX)
+        return sw_err_set(err, SW_E_INVALID, "more than %d networks", SW_NETWORKS_MAX);
     for (size_t i = 0; i < a->n_ports; i++)
         if (a->ports[i].target == 0 ||
             (a->ports[i].proto != NET_TCP && a->ports[i].proto != NET_UDP &&

@@ -7,7 +7,7 @@
 
 #include "cli/schema/normalize.h"
 
-#define PROJECT_REPLICAS_MAX 1000
+#define PROJECT_REPLICAS_MAX 1000 /* containers of a service that "swarm compose" creates */
 
 struct project_options {
     const char *name; /* "": from the environment, the files or the name of @dir */

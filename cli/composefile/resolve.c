@@ -338,8 +338,8 @@ static int check_values(const struct yn *service, struct sw_err *err)
         yn_at(service, "build.dockerfile_inline") != NULL)
         return yn_fail(yn_get(service, "build"), err,
                        "dockerfile and dockerfile_inline are mutually exclusive");
-    if (yn_number(scale) < 0 || yn_number(scale) > PROJECT_REPLICAS_MAX)
-        return yn_fail(scale, err, "must be between 0 and %d", PROJECT_REPLICAS_MAX);
+    if (yn_number(scale) < 0)
+        return yn_fail(scale, err, "must not be negative");
     if (*policy != '\0' && strcmp(policy, "no") != 0 && strcmp(policy, "always") != 0 &&
         strcmp(policy, "unless-stopped") != 0 && !text_prefix(policy, "on-failure"))
         return yn_fail(restart, err, "\"%s\" is not one of no, always, on-failure, unless-stopped",

@@ -31,8 +31,9 @@ struct walk {
     struct project_tree *tree;
     struct project_archive *out;
     const char *root;
-    bool is_external; /* a symbolic link leads from the project to the root */
-    bool has_content; /* more than a root with the default mode */
+    uint64_t len_bytes; /* of the content, the names and the targets of links */
+    bool is_external;   /* a symbolic link leads from the project to the root */
+    bool has_content;   /* more than a root with the default mode */
 };
 
 /* ---- the mounts ------------------------------------------------------------------------------ */
@@ -292,11 +293,11 @@ static int put_header(struct walk *w, const char *path, struct tar_entry e, stru
     e.path = name;
     tar_put(&w->out->tar, &e);
     w->has_content |= depth > 0 || e.type != TAR_FOLDER || e.mode != 0755;
-    if (w->tree->len_bytes + w->out->tar.len + e.size + tar_padding(e.size) +
-            2 * (size_t)TAR_BLOCK >
-        SW_PROJECT_BYTES_MAX)
+    w->len_bytes += e.size + strlen(name) + (e.link != nullptr ? strlen(e.link) : 0);
+    if (w->tree->len_bytes + w->len_bytes > SW_PROJECT_BYTES_MAX)
         return sw_err_set(err, SW_E_INVALID,
-                          "with %s, the project's mounts are larger than %u MiB. " TOO_LARGE_ADVICE,
+                          "with %s, the project's mounts are larger than %u MiB, counting the "
+                          "files and their names. " TOO_LARGE_ADVICE,
                           path, SW_PROJECT_BYTES_MAX >> 20);
     return 0;
 }
@@ -549,7 +550,7 @@ int project_archive_make(struct project_tree *t, const char *path, struct projec
         return sw_err_errno(err, ENOMEM, "pack %s", path);
     if (!w.has_content)
         sw_buf_clear(&out->tar);
-    t->len_bytes += out->tar.len;
+    t->len_bytes += w.len_bytes;
     return 0;
 }
 

@@ -21,7 +21,7 @@ struct project_tree {
     struct project_git git;
     struct strv sources;                 /* the mounted paths, sorted */
     struct strv mount_dirs, mount_files; /* mount points, which archives must have */
-    size_t n_entries, len_bytes;         /* of all archives so far */
+    size_t n_entries, len_bytes;         /* of all archives so far, without headers and padding */
 };
 
 struct project_archive { /* {0} is empty */

@@ -14,6 +14,7 @@
 #define SW_SECRET_BYTES_MAX (500u * 1024u)  /* exclusive, as in SwarmKit */
 #define SW_CONFIG_BYTES_MAX (1000u * 1024u) /* inclusive */
 #define SW_MOUNTS_MAX       1024            /* of a container; checking them takes quadratic time */
+#define SW_NETWORKS_MAX     31              /* of a container, including the ingress network */
 
 /** sw_limit_cpus() - @nano is in billionths of a CPU; 0 means unset. */
 [[nodiscard]] int sw_limit_cpus(int64_t nano, struct sw_err *err);

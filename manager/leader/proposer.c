@@ -14,9 +14,7 @@
 #include "manager/view/patch.h"
 #include "proto/pb.h"
 
-#define REQUEST_MIB_MAX   2
-#define REQUEST_BYTES_MAX ((size_t)REQUEST_MIB_MAX << 20)
-static_assert(REQUEST_BYTES_MAX < CONSENSUS_ENTRY_MAX, "the control loops need a margin");
+static_assert(PROPOSER_BYTES_MAX < CONSENSUS_ENTRY_MAX, "the control loops need a margin");
 
 struct proposer {
     struct store *store;
@@ -243,6 +241,17 @@ static void on_done(void *arg, int status, uint64_t index, int result)
     sw_free(b);
 }
 
+int proposer_refuse_service(const char *name, size_t bytes, bool is_new, struct sw_err *err)
+{
+    return sw_err_set(err, SW_E_INVALID,
+                      "service %s is too large: storing it takes %zu bytes, and the limit is "
+                      "%d MiB%s. Move large variables, labels and arguments to configs. If it "
+                      "still does not fit, create a smaller service in its place",
+                      name, bytes, PROPOSER_MIB_MAX,
+                      is_new ? ""
+                             : ", including its previous specification and those of its tasks");
+}
+
 static int too_large(const Swarm__V1__Transaction *txn, size_t bytes, struct sw_err *err)
 {
     for (size_t i = 0; i < txn->n_changes; i++) {
@@ -251,19 +260,13 @@ static int too_large(const Swarm__V1__Transaction *txn, size_t bytes, struct sw_
         if (c->object_case != SWARM__V1__CHANGE__OBJECT_SERVICE ||
             protobuf_c_message_get_packed_size(&c->base) <= bytes / 2)
             continue;
-        return sw_err_set(err, SW_E_INVALID,
-                          "service %s is too large: storing it takes %zu bytes, and the limit is "
-                          "%d MiB%s. Move large variables, labels and arguments to configs. If it "
-                          "still does not fit, create a smaller service in its place",
-                          c->service->spec->annotations->name, bytes, REQUEST_MIB_MAX,
-                          c->action == SWARM__V1__CHANGE__ACTION__CREATE
-                              ? ""
-                              : ", including its previous specification and those of its tasks");
+        return proposer_refuse_service(c->service->spec->annotations->name, bytes,
+                                       c->action == SWARM__V1__CHANGE__ACTION__CREATE, err);
     }
     return sw_err_set(err, SW_E_INVALID,
                       "the change is too large: storing it takes %zu bytes, and the limit is %d "
                       "MiB. Make the objects smaller, or change fewer at once",
-                      bytes, REQUEST_MIB_MAX);
+                      bytes, PROPOSER_MIB_MAX);
 }
 
 static int submit(struct batch *b, const Swarm__V1__Transaction *txn, size_t max_bytes,
@@ -328,7 +331,7 @@ int proposer_propose_all(struct proposer *p, struct txn *x, proposer_done *done,
         r = txn_take(x, &t);
         if (r == 0) {
             patch_shrink(p->view, t);
-            r = submit(b, t, REQUEST_BYTES_MAX, err);
+            r = submit(b, t, PROPOSER_BYTES_MAX, err);
             pb_free(t);
         }
     }

@@ -77,4 +77,13 @@ typedef void proposer_done(void *arg, uint64_t index, const struct sw_err *err);
 [[nodiscard]] int proposer_propose_all(struct proposer *p, struct txn *x, proposer_done *done,
                                        void *arg, struct sw_err *err);
 
+/* The largest transaction that a request of the API may need. */
+#define PROPOSER_MIB_MAX   2
+#define PROPOSER_BYTES_MAX ((size_t)PROPOSER_MIB_MAX << 20)
+
+/** proposer_refuse_service() - the error for a service whose record has more @bytes than that.
+ * Return: SW_E_INVALID. */
+[[nodiscard]] int proposer_refuse_service(const char *name, size_t bytes, bool is_new,
+                                          struct sw_err *err);
+
 #endif

@@ -264,6 +264,29 @@ def test_missing_source_of_a_read_only_mount_does_not_stop_the_task(lab, tmp_pat
     swarm(lab, "stack", "rm", "missing")
 
 
+def test_dry_run_refuses_what_exceeds_a_limit(lab, tmp_path):
+    def attempt(*options, status, networks=(), **keys):
+        web = {"image": "busybox:1", "deploy": {"replicas": 0}, "networks": list(networks), **keys}
+        project = {"services": {"web": web}, "networks": {name: {} for name in networks}}
+        (tmp_path / "compose.yaml").write_text(json.dumps(project))
+        return swarm(lab, "deploy", *options, "limits", cwd=tmp_path, status=status).stderr
+
+    def variables(value):
+        return {f"V{i}": value * 100000 for i in range(8)}
+
+    names = [f"n{i}" for i in range(32)]
+    assert "has 32 networks, and the limit is 31" in attempt("--dry-run", networks=names, status=1)
+    assert "32 networks, including ingress" in attempt("--dry-run", networks=names[1:], ports=["80"], status=1)
+    attempt("--dry-run", networks=names[1:], status=0)
+    attempt(environment=variables("a"), status=0)
+    attempt(environment=variables("a"), status=0)
+    assert "limits_web is too large" in attempt("--dry-run", environment=variables("b"), status=1)
+    assert "limits_web is too large" in attempt(environment=variables("b"), status=1)
+    assert lab.api("GET", "/stacks/limits")["State"] == "done"
+    attempt(status=0)
+    swarm(lab, "stack", "rm", "limits")
+
+
 def test_refusals_say_what_to_do(lab, tmp_path):
     write(tmp_path, {"dist/app.js": "built"})
     services = {"web": service(volumes=["./dist:/www"])}

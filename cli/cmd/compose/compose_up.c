@@ -80,6 +80,10 @@ static int set_scales(struct composing *x, const struct strv *pairs, struct sw_e
     for (size_t i = 0; i < x->chosen.n; i++) {
         const json_t *service = compose_service(x, x->chosen.v[i]);
 
+        if (compose_scale_of(service) > PROJECT_REPLICAS_MAX)
+            return sw_err_set(err, SW_E_INVALID,
+                              "service %s can have at most %d containers on one node",
+                              x->chosen.v[i], PROJECT_REPLICAS_MAX);
         if (compose_scale_of(service) > 1 && js_get(service, "container_name") != NULL)
             return sw_err_set(err, SW_E_INVALID,
                               "service %s cannot be scaled: container_name must be unique",

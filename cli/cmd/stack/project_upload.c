@@ -19,14 +19,20 @@
 #include "common/project/chunks.h"
 #include "common/rules/service/project_files.h"
 
-#define BATCHES_MAX        8 /* more sessions of OpenSSH would log in again */
+/* Headers and padding are compressed well, so the largest project usually needs 8. More than 9 sessions of
+ * OpenSSH would log in again. */
+#define BATCHES_MAX        16
+#define ENTRY_BYTES_MAX    4096u /* of headers and padding, if it is the only entry of its archive */
 #define BATCH_BYTES        (SW_CHUNKS_UPLOAD_BYTES_MAX - 2 * SW_CHUNK_BYTES_MAX) /* then it is full */
 #define ATTEMPTS_MAX       3 /* consecutive ones that store nothing */
 #define SILENCE_NS         (60 * SW_NS_PER_S)
 #define PROGRESS_BYTES_MIN 1000000           /* a smaller upload shows no progress */
 #define PLAIN_LINE_NS      (5 * SW_NS_PER_S) /* between two lines outside a terminal */
 
-static_assert(BATCHES_MAX * BATCH_BYTES > SW_PROJECT_BYTES_MAX / 10 * 11, "all chunks fit");
+static_assert(BATCHES_MAX * BATCH_BYTES >
+                  (size_t)(SW_PROJECT_BYTES_MAX + SW_PROJECT_ENTRIES_MAX * ENTRY_BYTES_MAX) / 100 *
+                      101,
+              "all chunks fit");
 
 struct batch { /* one request */
     struct upload *u;

@@ -8,6 +8,7 @@
 #include "common/base/time.h"
 #include "common/project/mount.h"
 #include "common/rules/host_ip.h"
+#include "common/rules/limit.h"
 #include "common/rules/predefined.h"
 #include "manager/api/control/host_ip.h"
 #include "manager/api/control/host_options.h"
@@ -259,6 +260,25 @@ static int check_ingress(const struct control *c, const Swarm__V1__ServiceSpec *
                       "but no ingress network is present");
 }
 
+static size_t count_networks(const Swarm__V1__ServiceSpec *spec)
+{
+    return spec->task->n_networks + endpoint_needs_ingress(spec->endpoint);
+}
+
+/* @was: may be NULL. A stored service that has too many can still be changed, unless it gets more. */
+static int check_network_count(const Swarm__V1__ServiceSpec *spec,
+                               const Swarm__V1__ServiceSpec *was, struct sw_err *err)
+{
+    const size_t n = count_networks(spec);
+
+    if (n <= SW_NETWORKS_MAX || (was != nullptr && n <= count_networks(was)))
+        return 0;
+    return sw_err_set(err, SW_E_INVALID, "the service has %zu networks%s, and the limit is %d", n,
+                      n > spec->task->n_networks ? ", including ingress for its ports and routes"
+                                                 : "",
+                      SW_NETWORKS_MAX);
+}
+
 int control_check_service(struct control *c, Swarm__V1__ServiceSpec *spec,
                           const Swarm__V1__ServiceSpec *was, uint64_t self, const char *stack,
                           struct sw_err *err)
@@ -277,6 +297,8 @@ int control_check_service(struct control *c, Swarm__V1__ServiceSpec *spec,
         r = control_check_exclusive_network(c->view, spec, err);
     if (r == 0)
         r = check_ingress(c, spec, err);
+    if (r == 0)
+        r = check_network_count(spec, was, err);
     if (r == 0)
         r = volume_check_options(c->view, spec, was, err);
     if (r == 0)
@@ -654,6 +676,8 @@ void control_service_prepare(struct control *c, const struct view_service *s,
     replicated_mounts_resolve(c->view, spec, was, NULL);
     route_labels_resolve(c->view, spec, was);
     if (check_ingress(c, spec, &why) < 0)
+        sw_strs_add(out, why.msg);
+    if (check_network_count(spec, nullptr, &why) < 0)
         sw_strs_add(out, why.msg);
     if (volume_check_options(c->view, spec, was, &why) < 0)
         sw_strs_add(out, why.msg);

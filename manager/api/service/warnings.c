@@ -36,8 +36,8 @@
 #define VISUALIZER_WARNING                                                                         \
     "The service publishes the port of the visualizer, which it hides on the managers. "           \
     "\"swarm visualizer\" still opens the page."
-/* An update stores three specifications in the 2 MiB of one request, with the rest of the service. */
-#define SPEC_WARNING_BYTES ((size_t)640 << 10)
+/* An update stores the new and the previous specification in 2 MiB, and one for each task in the history. */
+#define SPEC_WARNING_BYTES ((size_t)250 << 10)
 #define SSH_PORT           22
 #define SSH_WARNING                                                                                \
     "The service publishes port 22. On a node that runs an SSH server, that server keeps the "     \
@@ -168,8 +168,8 @@ static void warn_of_size(const Swarm__V1__ServiceSpec *spec, struct sw_strs *out
         sw_strs_take(
             out,
             sw_asprintf(
-                "The specification has %zu KiB. Above about 680 KiB, a service cannot be updated, "
-                "scaled or rolled back. Move large variables, labels and arguments to configs.",
+                "The specification has %zu KiB. Above about 250 KiB, a later update, scaling or "
+                "rollback may be refused. Move large variables, labels and arguments to configs.",
                 bytes / 1024));
 }
 

@@ -6,6 +6,7 @@
 #include "common/json/member.h"
 #include "manager/api/control/label_settings.h"
 #include "manager/api/control/refusals.h"
+#include "manager/api/control/submit.h"
 #include "manager/api/service/label_mistakes.h"
 #include "manager/api/service/warnings.h"
 #include "manager/api/stack/replicate.h"
@@ -13,6 +14,7 @@
 #include "manager/api/stack/steps.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/predicates.h"
+#include "manager/view/spec_history.h"
 #include "proto/pb.h"
 
 static const char *const actions[] = { [CONTROL_KEPT] = "keep",
@@ -204,6 +206,42 @@ static bool rollback_changes(const struct stack_request *r, const struct view_se
            stack_fingerprint(item->spec, item->keeps_replicas);
 }
 
+static size_t packed_bytes(const ProtobufCMessage *message)
+{
+    return protobuf_c_message_get_packed_size(message);
+}
+
+/* A service is one record, which also has its previous specification and those of its tasks. If that may
+ * be too large, the update is tried on a transaction that is discarded. */
+static int check_size(const struct stack_request *r, const struct view_service *s,
+                      const Swarm__V1__StackService *item, struct sw_err *why)
+{
+    size_t bytes = packed_bytes(&item->spec->base);
+
+    if (s != nullptr && bytes + packed_bytes(&s->s->base) > PROPOSER_BYTES_MAX / 4) {
+        const bool is_deploy = r->kind == STACK_KIND(DEPLOY);
+        const bool changes =
+            rollback_changes(r, s, item) ||
+            (is_deploy && ((item->is_step && docker_json_bool(r->body, "Project", false)) ||
+                           control_service_has_ended(s, item->spec)));
+        Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
+        Swarm__V1__ServiceSpec *next;
+        struct txn *unused;
+
+        if (!changes && !is_deploy)
+            return 0;
+        next = pb_clone(changes ? item->spec : s->s->spec);
+        next->task->force_update = s->s->spec->task->force_update + changes;
+        change.action = SPEC_ACTION(UPDATE);
+        unused = txn_new(view_next_key(r->a->view), sw_now_ns(), proposer_random());
+        bytes = packed_bytes(&control_respecify(unused, s, next, &change)->base);
+        txn_free(unused);
+    }
+    if (bytes <= PROPOSER_BYTES_MAX)
+        return 0;
+    return proposer_refuse_service(item->spec->annotations->name, bytes, s == nullptr, why);
+}
+
 void stack_check_service(struct stack_request *r, Swarm__V1__StackService *item,
                          struct sw_strs *warnings)
 {
@@ -227,6 +265,9 @@ void stack_check_service(struct stack_request *r, Swarm__V1__StackService *item,
                             &why) < 0)
         refuse(&subject, VIEW_SERVICE, NULL, why.msg);
     control_service_unbind(r->a->view, item->spec);
+    if ((s == nullptr || s->s->spec->mode_case == item->spec->mode_case) &&
+        check_size(r, s, item, &why) < 0)
+        refuse(&subject, VIEW_SERVICE, NULL, why.msg);
 }
 
 /* ---- all services together ------------------------------------------------------------------- */

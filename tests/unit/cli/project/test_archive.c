@@ -299,6 +299,8 @@ static void size_and_depth_are_limited(void **state)
     shell("truncate -s 32M large; mkdir -p deep/$(seq -s / 32)");
     check_refused("a:large:/l", "/large, the project's mounts are larger than 32 MiB");
     check_refused("a:deep:/d:ro", "more than 31 levels");
+    shell("truncate -s -100 large"); /* the headers of the archive do not count */
+    check("a:large:/l", "[ .=]");
 }
 
 int main(void)

@@ -330,6 +330,15 @@ static void entry_of_pre_start_becomes_a_step(void **state)
     check_nth(WEB("scale: 0, pre_start: [{command: c}]"), 1, "Name", "");
 }
 
+static void replicas_have_the_limit_of_a_service(void **state)
+{
+    SW_CLEANUP(result_fini) struct result r = convert(WEB("scale: 100001"));
+
+    (void)state;
+    check(WEB("deploy: {replicas: 100000}"), "Mode.Replicated.Replicas", "100000");
+    assert_non_null(strstr(r.err.msg, "exceeds the maximum for a service (100000)"));
+}
+
 static void name_alias_can_be_left_out(void **state)
 {
     static const char text[] =
@@ -382,6 +391,7 @@ int main(void)
         cmocka_unit_test(relative_mounts_are_listed_also_after_volumes_from),
         cmocka_unit_test(what_cannot_work_is_refused_by_name),
         cmocka_unit_test(entry_of_pre_start_becomes_a_step),
+        cmocka_unit_test(replicas_have_the_limit_of_a_service),
         cmocka_unit_test(name_alias_can_be_left_out),
         cmocka_unit_test(refusal_of_a_recent_key_says_what_to_write),
     };

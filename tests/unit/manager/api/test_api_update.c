@@ -420,10 +420,10 @@ static void large_specification_gets_a_warning(void **state)
     SW_CLEANUP(sw_buf_fini) struct sw_buf env = SW_BUF_INIT;
 
     (void)state;
-    for (int i = 0; i < 7; i++)
+    for (int i = 0; i < 3; i++)
         sw_buf_printf(&env, ",%s'V%d=%0100000d'", i == 0 ? "'Env':[" : "", i, 0);
     sw_buf_puts(&env, "]");
-    (void)create_service("a", sw_buf_str(&env), "", "has 683 KiB. Above about 680 KiB");
+    (void)create_service("a", sw_buf_str(&env), "", "has 293 KiB. Above about 250 KiB");
 }
 
 /* Return: the response, for json_decref(). */
