@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from helpers.cli import SWARM
+from helpers.cli import SWARM, swarm
 from helpers.lab import make_lab, wait_for
 from helpers.mock_registry import Odd
 from helpers.registries import layer
@@ -147,3 +147,19 @@ def test_image_is_copied_again_when_a_holder_dies(lab, image):
     wait_for("the copy", lambda: image in ids(lab, 1), 90)
     scale(lab, 1)
     lab.wait_running("app", 1)
+
+
+def test_node_rm_names_the_images_that_only_that_node_has(archive):
+    lab = make_lab("image-last", 2, managers=1, images=())
+    try:
+        set_availability(lab, 1, "pause")
+        import_image(lab, archive, NAME, 2)
+        import_image(lab, archive, "unused:1", 2)
+        digest = lab.api("GET", f"/distribution/{NAME}/json", node=2)["Descriptor"]["digest"]
+        lab.create("app", f"{NAME}@{digest}", SLEEP)
+        lab.wait_running("app", 1)
+        wait_for("the node's report", lambda: lab.api("GET", "/nodes/failure/impact?node=node2")["Nodes"][0]["Images"])
+        said = swarm(lab, "node", "rm", "--force", "node2").stderr
+        assert f"only node node2 has the image {NAME}" in said and "unused" not in said
+    finally:
+        lab.down()

@@ -74,7 +74,8 @@ def test_restore_names_the_predecessor_of_an_empty_volume(lab):
     assert value.read_text() == "rows"
     wait_for("the node's report", lambda: reported(lab, 2, "db")["CopyOrigin"] == "imported")
     lab.settled = snapshots.create(lab)
-    assert f"(backup {lab.settled})" in swarm(lab, "volume", "restore", "--name", "copy", "db").stdout
+    said = swarm(lab, "volume", "restore", "--name", "copy", "db").stdout
+    assert f"(backup {lab.settled})" in said and "replacing" not in said
 
 
 @step(test_restore_names_the_predecessor_of_an_empty_volume)

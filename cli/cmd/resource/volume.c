@@ -217,6 +217,7 @@ const struct command cmd_volume[] = {
       .summary = "Restore volumes from a scheduled backup",
       .more = "The containers that use them are restarted, on another node if theirs is gone.\n"
               "The files that are replaced are kept as a new volume.\n"
+              "With --name, nothing is restarted or replaced.\n"
               "--lost-node takes the place of the volumes.",
       .options = volume_restore_options,
       .max = CMD_ANY,

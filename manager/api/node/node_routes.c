@@ -239,6 +239,21 @@ static void update(struct http_request *req, void *arg)
         api_refuse(w, &err);
 }
 
+static void warn_of_last_images(const struct api *a, struct api_write *w, const struct view_node *n)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs images = { 0 };
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+
+    if (a->o.images_only_on == nullptr || !a->o.images_only_on(a->o.arg, n->o->key, &images))
+        return;
+    for (size_t i = 0; i < images.n; i++)
+        sw_strs_take(&warnings,
+                     sw_asprintf("only node %s has the image %s, which a service needs; unless a "
+                                 "registry has it, build or load it again",
+                                 api_node_name(n), images.v[i]));
+    api_write_warn(w, api_warnings_json(&warnings));
+}
+
 static void remove_node(struct http_request *req, void *arg)
 {
     struct view_object *o;
@@ -257,6 +272,7 @@ static void remove_node(struct http_request *req, void *arg)
     w = api_write_new(a, req, api_ok_empty);
     api_write_check_data(w, (struct data_change){ .node = view_as_node(o) });
     warn_of_last_proxy(a, w, view_as_node(o), NULL);
+    warn_of_last_images(a, w, view_as_node(o));
     if (control_node_remove(a->control, o->id, http_query_bool(req, "force", false), api_done, w,
                             &err) < 0)
         api_refuse(w, &err);

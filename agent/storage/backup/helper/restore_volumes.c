@@ -168,6 +168,18 @@ static int name_discarded(const char *discarded, struct sw_err *err)
                        discarded);
 }
 
+/* With "--name", no volume has the name that it has in the backup. */
+static const char *commit_status(const Swarm__V1__BackupRequest *request)
+{
+    for (size_t i = 0; i < request->n_volumes; i++) {
+        const Swarm__V1__BackupRequestVolume *v = request->volumes[i];
+
+        if (v->item == NULL || strcmp(v->name, v->item->name) == 0)
+            return "stopping the containers and replacing the files";
+    }
+    return "creating the volume";
+}
+
 int restore_volumes(struct operation *op, json_t **result, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *node = engine_escape(op->request->target);
@@ -195,7 +207,6 @@ int restore_volumes(struct operation *op, json_t **result, struct sw_err *err)
             (void)engine_call(op, "DELETE", path, NULL, NULL, &ignored);
         return name_discarded(discarded, err);
     }
-    operation_emit(op, BACKUP_LINE(.status = "stopping the containers and replacing the files",
-                                   .commit = true));
+    operation_emit(op, BACKUP_LINE(.status = commit_status(op->request), .commit = true));
     return engine_send(op, &commit, result, err) < 0 ? name_discarded(discarded, err) : 0;
 }
