@@ -153,6 +153,19 @@ static void set_state(struct sw_verdict *v, enum sw_verdict_state state, uint64_
     v->cause = cause;
 }
 
+static bool failures_are_final(const struct sw_verdict *v)
+{
+    const struct sw_verdict_service *s = &v->service;
+
+    if (!s->never_restarts && !s->limits_attempts)
+        return false;
+    if (s->is_job)
+        return v->live == 0;
+    /* The update of a failed step lasts until its monitor period ends. By then, a service that waits for
+     * the step would have been reported in its place, without the step's output. */
+    return !s->is_updating || (must_complete(s) && s->never_restarts && v->live == 0);
+}
+
 void sw_verdict_finish(struct sw_verdict *v, int64_t now_ms)
 {
     const struct sw_verdict_service *s = &v->service;
@@ -173,7 +186,7 @@ void sw_verdict_finish(struct sw_verdict *v, int64_t now_ms)
     }
     if (v->uptime_ns == 0)
         v->uptime_ns = INT64_MAX;
-    if ((s->never_restarts || s->limits_attempts) && (s->is_job ? v->live == 0 : !s->is_updating))
+    if (failures_are_final(v))
         v->not_restarted = unreplaced;
 
     if (s->is_idle)
