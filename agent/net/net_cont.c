@@ -17,6 +17,7 @@
 #include "agent/net/net_priv.h"
 #include "agent/net/netlink/ns.h"
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/log/log.h"
 #include "common/rules/limit.h"
 
@@ -460,7 +461,7 @@ static void detach_submit(struct net *net, const struct detach_one *one)
 
     if (fresh)
         d = sw_calloc(1, sizeof(*d));
-    d->all = sw_realloc(d->all, (d->n + 1) * sizeof(*d->all));
+    sw_array_grow(d->all, d->n, 1);
     d->all[d->n++] = *one;
     if (fresh)
         net_job_submit(net, &d->job, detach_run, detach_done);

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "manager/view/node/machine.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
@@ -92,7 +93,7 @@ static void add_slot(Swarm__V1__VolumeUser ***users, size_t *n, struct volume_sl
         pb_add(n, users, user);
     }
     at = volume_user_position(user, slot.number);
-    user->slots = sw_realloc(user->slots, (user->n_slots + 1) * sizeof(*user->slots));
+    sw_array_grow(user->slots, user->n_slots, 1);
     memmove(&user->slots[at + 1], &user->slots[at], (user->n_slots++ - at) * sizeof(*user->slots));
     user->slots[at] = slot.number;
 }

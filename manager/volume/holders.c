@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/array.h"
 
 struct entry {
     uint64_t *nodes;
@@ -37,7 +38,7 @@ void volume_holders_add(struct volume_holders *h, const char *name, uint64_t nod
         memcpy(e->name, name, strlen(name) + 1);
         sw_strmap_set(&h->by_name, e->name, e);
     }
-    e->nodes = sw_realloc(e->nodes, (e->n + 1) * sizeof(*e->nodes));
+    sw_array_grow(e->nodes, e->n, 1);
     for (at = e->n++; at > 0 && e->nodes[at - 1] > node; at--)
         e->nodes[at] = e->nodes[at - 1];
     e->nodes[at] = node;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/rpc/node_list.h"
 #include "manager/leader/rotation.h"
 #include "manager/view/node_index.h"
@@ -105,11 +106,9 @@ bool cert_status_must_renew(const struct view *v, const Swarm__V1__Node *n)
 
 static void add_bytes(size_t *n, ProtobufCBinaryData **list, const ProtobufCBinaryData *bytes)
 {
-    ProtobufCBinaryData *p = sw_realloc(*list, (*n + 1) * sizeof(*p));
-
-    *list = p;
-    memset(&p[*n], 0, sizeof(*p));
-    pb_set_bytes(&p[(*n)++], bytes->data, bytes->len);
+    sw_array_grow(*list, *n, 1);
+    (*list)[*n] = (ProtobufCBinaryData){ 0 };
+    pb_set_bytes(&(*list)[(*n)++], bytes->data, bytes->len);
 }
 
 Swarm__V1__NodeList *cert_status_node_list(const struct view *v, bool managers)
