@@ -188,14 +188,15 @@ def test_a_job_runs_to_its_end(lab):
     lab.docker("service", "rm", "job")
 
 
-def test_ingress_network_lists_the_tasks_of_the_node_and_its_peers(lab):
-    lab.create("meshed", ports=[(8124, 80)], Placement={"Constraints": ["node.hostname==node1"]})
+@pytest.mark.parametrize("node", [1, 2], ids=["manager", "worker"])
+def test_ingress_network_lists_the_tasks_of_the_node_and_its_peers(lab, node):
+    lab.create("meshed", ports=[(8124, 80)], Placement={"Constraints": [f"node.hostname==node{node}"]})
     task, = lab.wait_running("meshed", 1)
-    ingress, = json.loads(lab.docker("network", "inspect", "ingress").stdout)
+    ingress, = json.loads(lab.docker("network", "inspect", "ingress", node=node).stdout)
     member = ingress["Containers"][task["Status"]["ContainerStatus"]["ContainerID"]]
     assert member["Name"] == f"meshed.1.{task['ID']}"
     assert [member["IPv4Address"]] == task["NetworksAttachments"][0]["Addresses"]
-    assert lab.ip(1) in [peer["IP"] for peer in ingress["Peers"]]
+    assert lab.ip(node) in [peer["IP"] for peer in ingress["Peers"]]
     lab.docker("service", "rm", "meshed")
 
 

@@ -288,6 +288,19 @@ static const Swarm__V1__NetworkTable *find_in_scope(const struct agent_api *a, c
     return strcmp(scope, "local") == 0 ? t : NULL;
 }
 
+static void reply_workers_network(struct http_request *req, const struct agent_api *a,
+                                  const char *name)
+{
+    json_t *n = workers_network(a, name);
+
+    if (n == NULL) {
+        http_reply_error(req, 404, "network %s not found", name);
+        return;
+    }
+    api_overlay_add_members(a, n);
+    http_reply_json(req, 200, for_version(req, n));
+}
+
 static void on_inspect(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
@@ -298,7 +311,6 @@ static void on_inspect(struct http_request *req, void *arg)
     const Swarm__V1__NetworkTable *made = find_in_scope(a, name, scope);
     struct http_daemon manager;
     struct sw_err ignored;
-    json_t *n;
 
     if (l != NULL)
         http_reply_json(req, 200, for_version(req, local_json(a, l, true)));
@@ -308,10 +320,8 @@ static void on_inspect(struct http_request *req, void *arg)
         http_reply_error(req, 404, "network %s not found", name);
     else if (api_manager(a, &manager, &ignored))
         managers_network(req, a, &manager);
-    else if ((n = workers_network(a, name)) != NULL)
-        http_reply_json(req, 200, for_version(req, n));
     else
-        http_reply_error(req, 404, "network %s not found", name);
+        reply_workers_network(req, a, name);
 }
 
 static void on_delete(struct http_request *req, void *arg)
