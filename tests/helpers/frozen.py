@@ -25,7 +25,7 @@ RELEASE = 17  # SW_RELEASE
 FIRST, SECOND, THIRD, FOURTH, FIFTH = COMMITS = ("2f81214", "7a342ee", "17b1dbc", "3719a298", "23352ca7")
 FULL_CLUSTERS = ("cluster-7031de1b-full", "cluster-3c3a91c9")
 CLUSTERS = ("cluster-7031de1b-basic", *FULL_CLUSTERS)
-REPLICATED = ("replicated-7031de1b",)
+REPLICATED = ("replicated-7031de1b", "replicated-3c3a91c9")
 STATE = "t1-state"  # the lab that wrote a state, unless its seen.json names another; part of paths on disk
 WEBHOOK_PORT = 9001  # on the lab's client host
 FLOATING_ADDRESS = "192.168.150.100"

@@ -49,9 +49,9 @@ class Packages:
             self.earlier_deb = run(f"{source}/deploy/package", "--build", f"{source}/build").split()[-1]
         return self.earlier_deb
 
-    def with_earlier_programs(self) -> str:
-        """Returns today's amd64 package with the previous release's version and programs, which are cached."""
-        programs, deb = cached_release(PREVIOUS), f"{self.folder}/{PREVIOUS}.deb"
+    def with_earlier_programs(self, commit: str = PREVIOUS) -> str:
+        """Returns today's amd64 package with an earlier release's version and programs, which are cached."""
+        programs, deb = cached_release(commit), f"{self.folder}/{commit}.deb"
         version = run(f"{programs}/swarmd", "--config", "/dev/null", "--version").split()[1]
         with tempfile.TemporaryDirectory(dir=self.folder) as folder:
             root = f"{folder}/root"
