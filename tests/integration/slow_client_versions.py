@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The client with daemons of other releases, and the previous client with the current daemon.
 
-A cluster of 2.0 is installed over SSH and upgraded by today's client. node4 is the laptop."""
+A cluster of 1.9 is installed over SSH, and upgraded to 2.0 and 3.0 by today's client. node4 is the laptop."""
 import pathlib
+import shutil
 import subprocess
 
 import pytest
@@ -32,6 +33,7 @@ def previous(machines):
         earlier.skip_without(commit)
         programs = pathlib.Path(earlier.cached_release(commit))
         make_package(machines.share / name, built_version(programs), programs=programs)
+        shutil.copy(programs / "swarm", machines.share / f"swarm-{name}")
     (machines.share / "compose.yaml").write_text(STACK)
     return lambda *args, **options: swarm(machines.lab, *args, program=programs / "swarm", **options)
 
@@ -59,10 +61,8 @@ def expect_deploys_to_wait(lab, share, node, *missing):
 
 @step()
 def test_daemon_of_1_9_gets_one_message(lab, machines, previous):
-    machines.client(f"swarm init --package /mnt/share/2.0/*.deb root@{lab.ip(1)}")
-    machines.client(f"cd /mnt/share/2.0; swarm node add --manager root@{lab.ip(2)}")
     machines.sh(3, "dpkg -i /mnt/share/1.9/*.deb")
-    assert "the machine " + TOO_OLD in machines.client(f"swarm node add root@{lab.ip(3)}", status=1)
+    assert "the machine " + TOO_OLD in machines.client(f"swarm init root@{lab.ip(3)}", status=1)
     for command in ("ps",), ("volume", "create", "v"), ("wait", "c"):
         assert "the daemon " + TOO_OLD in swarm(lab, *command, node=3, fails=True).stderr
     assert swarm(lab, "version", "--format", "{{.Server.Version}}", node=3).stdout.startswith("1.9.0+git")
@@ -70,6 +70,8 @@ def test_daemon_of_1_9_gets_one_message(lab, machines, previous):
 
 @step(test_daemon_of_1_9_gets_one_message)
 def test_upgrade_checks_every_node_first(lab, machines):
+    machines.client(f"/mnt/share/swarm-1.9 init --package /mnt/share/1.9/*.deb root@{lab.ip(1)}")
+    machines.client(f"cd /mnt/share/1.9; ../swarm-1.9 node add --manager root@{lab.ip(2)}")
     machines.sh(3, f"swarm join --token {lab.api('GET', '/swarm')['JoinTokens']['Worker']} {lab.ip(1)}")
     wait_for("node3", lambda: ssh_lab.nodes(lab)["node3"]["Status"]["State"] == "ready")
     for which in "--all", "node2":

@@ -578,7 +578,7 @@ def create_every_kind_of_volume(logs, folder):
     logs.follow("shop_unwritten")
     with logs.only_on(1, 3):
         logs.create("slots", "source=slot-{{.Task.Slot}}", replicas=2)
-        logs.create("separate", "source=separate", replicas=2)
+        logs.create("separate", "source=separate", "--replicas-max-per-node", "1", replicas=2)
     assert sorted(logs.places("separate").values()) == [1, 3]
 
 
