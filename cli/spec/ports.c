@@ -96,14 +96,23 @@ bool ports_has_default(const json_t *spec, const json_t *port)
     return *js_str(port, "HostIP") == '\0' && label_of(spec, port) == NULL;
 }
 
-const char *ports_host_ip_of(const json_t *spec, const json_t *port)
+bool ports_is_database(const json_t *port)
 {
-    bool tcp = strcmp(js_str(port, "Protocol"), "tcp") == 0;
+    return sw_host_ip_database((uint32_t)js_int(port, "TargetPort"),
+                               js_is(port, "Protocol", "tcp")) != NULL;
+}
 
-    if (ports_has_default(spec, port) &&
-        sw_host_ip_database((uint32_t)js_int(port, "TargetPort"), tcp) != NULL)
-        return SW_HOST_IP_LOOPBACK;
-    return ports_given_host_ip(spec, port);
+bool ports_have_database(const json_t *spec)
+{
+    size_t i;
+    json_t *port;
+
+    json_array_foreach(js_get(spec, "EndpointSpec.Ports"), i, port)
+    {
+        if (ports_is_database(port))
+            return true;
+    }
+    return false;
 }
 
 void ports_mark_default(json_t *ports)

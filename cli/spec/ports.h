@@ -31,10 +31,12 @@ json_t *ports_config(const char *protocol, int target, int published, const char
 char *ports_host_text(const json_t *port);
 /** ports_have_host_ip() - whether a port of the ServiceSpec @spec has an address. */
 bool ports_have_host_ip(const json_t *spec);
-/** ports_host_ip_of() - the address that the managers will choose for @port of the ServiceSpec @spec,
- * whose labels take precedence. Borrowed; "" if it has none. */
-const char *ports_host_ip_of(const json_t *spec, const json_t *port);
-/** ports_given_host_ip() - likewise without the default, as the stored specification will show it. */
+/** ports_is_database() - whether sw_host_ip_database() knows the target of the PortConfig @port. */
+bool ports_is_database(const json_t *port);
+/** ports_have_database() - whether that holds for any port of the ServiceSpec @spec. */
+bool ports_have_database(const json_t *spec);
+/** ports_given_host_ip() - the address of @port of the ServiceSpec @spec, whose labels take precedence,
+ * without the default, as the stored specification will show it. Borrowed; "" if it has none. */
 const char *ports_given_host_ip(const json_t *spec, const json_t *port);
 /** ports_has_default() - whether neither @port nor a label of @spec gives it an address. */
 bool ports_has_default(const json_t *spec, const json_t *port);

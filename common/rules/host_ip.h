@@ -49,8 +49,8 @@ bool sw_host_ip_text_overlap(const char *a, const char *b);
  * none) and its @own address. Return: one of these two, or SW_HOST_IP_FALLBACK. */
 const char *sw_host_ip_choose(const char *label, const char *own, bool ingress);
 
-/** sw_host_ip_database() - the database, cache or broker whose well-known port is @target. Without an
- * address, such a port is published on loopback. Return: a static name; NULL for other ports. */
+/** sw_host_ip_database() - the database, cache or broker whose well-known port is @target. A service
+ * with such a port has all its ports without an address on loopback. Return: a static name; NULL for other ports. */
 const char *sw_host_ip_database(uint32_t target, bool tcp);
 
 #endif

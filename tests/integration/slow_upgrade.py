@@ -790,99 +790,72 @@ def test_stopped_cluster_that_is_too_old_opens(lab):
 # ---- ports that earlier releases have opened ----
 
 PORTS = """
-x-server: &server
-  image: busybox:1
-  stop_grace_period: 0s
-  command: [sh, -c, "for p in 80 5432 6379; do httpd -p $$p -h /etc; done; exec sleep 100000"]
 services:
-  cache: {<<: *server, ports: ["6379:6379"], deploy: {update_config: &quick {monitor: 1ms}, labels: [%s]}}
-  web: {<<: *server, ports: ["8081:80"], deploy: {update_config: *quick, labels: [%s]}}
-  db:
-    <<: *server
-    ports: [{mode: host, published: 5432, target: 5432}]
-    deploy: {update_config: *quick, placement: {constraints: [node.hostname==node2]}, labels: [%s]}
+  broker:
+    image: busybox:1
+    stop_grace_period: 0s
+    command: [sh, -c, "for p in 5672 15672; do httpd -p $$p -h /etc; done; exec sleep 100000"]
+    ports: ["5672:5672", "15672:15672"]
+    deploy: {update_config: {monitor: 1ms}, labels: [%s]}
 """
 
 
 def test_open_ports_stay_open_until_the_user_chooses(lab, tmp_path):
-    """1.9 has opened them, and the cluster passes through 2.0. The firewall of node2 admits everything by a rule."""
-    def write(*labels):
-        (tmp_path / "compose.yaml").write_text(PORTS % labels)
+    """The previous release has left 15672 open beside 5672."""
+    def deploy(label, *options, **how):
+        (tmp_path / "compose.yaml").write_text(PORTS % label)
+        return lab.swarm("deploy", "-f", tmp_path / "compose.yaml", *options, "shop", **how).output
 
-    def is_open(node, port):
-        return lab.get(node, port, "/hostname", seconds=1) is not None
+    def is_open(port):
+        return [lab.get(node, port, "/hostname", seconds=1) is not None for node in (1, 2)]
 
-    def wait_all_open():
-        for node, port in ((1, 6379), (2, 6379), (3, 6379), (2, 8081), (2, 5432)):
-            wait_for(f"port {port} of node{node}", lambda: is_open(node, port), 60)
+    def wait_open():
+        wait_for("port 15672", lambda: all(is_open(15672)), 60)
 
-    def wait_loopback_only(port):
-        for node in (1, 2, 3):
-            wait_for(f"port {port} of node{node}", lambda: "200" in lab.run(
-                "exec", node, "--", "curl", "-sI", "--noproxy", "*", "-m", "1", f"http://127.0.0.1:{port}/hostname",
-                check=False) and not is_open(node, port))
+    def wait_loopback_only():
+        wait_for("port 15672 closes", lambda: not any(is_open(15672)) and "200" in lab.run(
+            "exec", 1, "--", "curl", "-sI", "--noproxy", "*", "-m", "1", "http://127.0.0.1:15672/hostname",
+            check=False))
 
-    def tasks(*names):
-        return {(t["ID"], t["Status"]["ContainerStatus"]["PID"]) for name in names for t in lab.running("shop_" + name)}
-
-    def upgrade(node, commit):
-        lab.change(node, commit)
-        wait_all_open()
-        assert tasks("cache", "web", "db") == before
-
-    def create(name, port):
-        return swarm(lab, "service", "create", "-d", "--name", name, "-p", f"{port}:{port}", "--stop-grace-period",
-                     "0s", "busybox:1", "httpd", "-f", "-h", "/etc", "-p", port).stderr
+    def tasks():
+        return {(t["ID"], t["Status"]["ContainerStatus"]["PID"]) for t in lab.running("shop_broker")}
 
     def unrestricted():
         found = lab.api("GET", "/problems")
-        return sorted(p["Name"] for p in found["Problems"] + found["Pending"] if p["Kind"] == "port-unrestricted")
+        return [p["Name"] for p in found["Problems"] + found["Pending"] if p["Kind"] == "port-unrestricted"]
 
-    lab.form(TOO_OLD, managers=[1], workers=[2, 3])
-    lab.run("exec", 2, "--", "sh", "-ec", "iptables -A INPUT -j ACCEPT; iptables -P INPUT DROP")
-    deploy = ("deploy", "-f", str(tmp_path / "compose.yaml"))
-    for label in ("version=1", "version=2"):
-        write(label, label, label)
-        lab.swarm(*deploy, "shop")
-    wait_all_open()
-    before = tasks("cache", "web", "db")
-    assert len(before) == 3
+    lab.form(PREVIOUS, managers=[1], workers=[2])
+    assert "Port 15672 becomes public" in deploy("version=1")
+    deploy("version=2")
+    wait_open()
+    before = tasks()
 
-    for commit in PREVIOUS, CURRENT:
-        for node in 2, 1, 3:
-            upgrade(node, commit)
+    lab.install(1, CURRENT)
+    wait_open()
+    assert tasks() == before and unrestricted() == []
+    lab.install(2, CURRENT)
     lab.wait_upgraded()
-    assert [lab.node(node)["Description"].get("Firewall", "") for node in (1, 2, 3)] == ["", "iptables", ""]
-    assert "127.0.0.1 only" in create("mysql", 3306)
-    wait_loopback_only(3306)
-    create("admin", 8082)
-    wait_for("the new port", lambda: is_open(1, 8082) and is_open(3, 8082))
-    assert not is_open(2, 8082)
+    wait_open()
+    assert tasks() == before and not any(is_open(5672))
 
-    wait_for("the problems", lambda: unrestricted() == ["shop_cache", "shop_db", "shop_web"])
-    swarm(lab, "service", "rollback", "-d", "shop_db")
-    for name in ("shop_cache", "shop_web"):
-        swarm(lab, "service", "rollback", "-d", name)
-        swarm(lab, "service", "scale", "-d", f"{name}=2")
-        lab.wait_running(name, 2)
-        lab.docker("service", "scale", "-d", f"{name}=3")
-        lab.wait_running(name, 3)
-    wait_all_open()
-    assert tasks("cache", "web", "db") > before
-
+    wait_for("the problem", lambda: unrestricted() == ["shop_broker"])
+    swarm(lab, "service", "rollback", "-d", "shop_broker")
+    swarm(lab, "service", "scale", "-d", "shop_broker=2")
+    lab.wait_running("shop_broker", 2)
+    lab.docker("service", "scale", "-d", "shop_broker=3")
+    lab.wait_running("shop_broker", 3)
     for options in (["--dry-run"], []):
-        refusal = swarm(lab, *deploy, *options, "shop", fails=True).stderr
-        for port in (6379, 8081, 5432):
-            assert f"swarm.host-ip.{port}=*" in refusal and f"swarm.host-ip.{port}=127.0.0.1" in refusal
-    assert "swarm.host-ip.6379=*" in lab.docker("service", "update", "-d", "--env-add", "A=b", "shop_cache",
-                                                check=False).stderr
-    wait_all_open()
+        refusal = deploy("version=2", *options, fails=True)
+        assert "swarm.host-ip.15672=*" in refusal and "swarm.host-ip.15672=127.0.0.1" in refusal
+    assert "swarm.host-ip.15672=*" in lab.docker("service", "update", "-d", "--env-add", "A=b", "shop_broker",
+                                                 check=False).stderr
+    wait_open()
 
-    database = tasks("db")
-    write("swarm.host-ip.6379=127.0.0.1", '"swarm.host-ip.8081=*"', '"swarm.host-ip.5432=*"')
-    swarm(lab, *deploy, "shop")
-    wait_loopback_only(6379)
-    assert is_open(2, 8081) and is_open(2, 5432) and tasks("db") == database
-    wait_for("the end of the problems", lambda: unrestricted() == [])
-    swarm(lab, "service", "rollback", "shop_cache")
-    wait_loopback_only(6379)
+    assert "becomes public" not in deploy('"swarm.host-ip.15672=*"')
+    wait_for("the end of the problem", lambda: unrestricted() == [])
+    swarm(lab, "rollback", "shop")
+    wait_open()
+    deploy("swarm.host-ip.15672=127.0.0.1")
+    wait_loopback_only()
+    swarm(lab, "service", "rollback", "shop_broker")
+    wait_loopback_only()

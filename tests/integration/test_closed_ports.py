@@ -129,6 +129,19 @@ def test_deploy_says_where_a_database_port_is(lab, tmp_path):
     swarm(lab, "stack", "rm", "shop")
 
 
+def test_second_port_of_a_database_is_on_loopback(lab, tmp_path):
+    said = deploy(lab, tmp_path, 15672, '5672:5672", "15672:15672')
+    assert "port 15672 (same service as AMQP) is published on 127.0.0.1 only" in said and "becomes public" not in said
+    wait_loopback(lab, 2, 15672)
+    assert not any(outside(lab, 2, 15672))
+    swarm(lab, "service", "update", "-d", "--publish-rm", "5672", "shop_web")
+    wait_for("the update", lambda: "5672->5672" not in swarm(lab, "service", "ls").stdout)
+    assert not any(outside(lab, 2, 15672))
+    assert "Port 15672 becomes public" in deploy(lab, tmp_path, 15672, "15672:15672")
+    wait_open(lab, 2, 15672)
+    swarm(lab, "stack", "rm", "shop")
+
+
 def test_port_that_bypasses_the_restriction_of_a_route_is_refused(lab, tmp_path):
     route = '"swarm.route=shop.test,allow=192.0.2.0/24"'
     for options in (["--dry-run"], []):

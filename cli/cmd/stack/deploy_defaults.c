@@ -181,18 +181,47 @@ void deploy_set_defaults(struct deploy *d)
     compose_add_own_names(js_get(d->wanted, "services"));
 }
 
-/* Return: a sentence about @port, for sw_free(); NULL if it is published on loopback. */
+static bool is_loopback(const char *text)
+{
+    const struct sw_ip ip = sw_host_ip_of(text);
+
+    return text_prefix(sw_ip_text(ip).s, "127.") || strcmp(sw_ip_text(ip).s, "::1") == 0;
+}
+
+/* Whether the managers will give a port of @spec the loopback address by default. */
+static bool will_be_closed(const struct deploy *, const json_t *spec, const json_t *)
+{
+    return ports_have_database(spec);
+}
+
+/* Whether @port of the stored @spec has got it. That depends on earlier updates too, and only the Endpoint shows it. */
+static bool is_closed_now(const struct deploy *d, const json_t *spec, const json_t *port)
+{
+    const json_t *service = json_object_get(d->services, js_str(spec, "Name"));
+    const json_t *active;
+    size_t i;
+
+    json_array_foreach(js_get(service, "Endpoint.Ports"), i, active)
+    {
+        if (js_int(active, "TargetPort") == js_int(port, "TargetPort") &&
+            js_is(active, "Protocol", js_str(port, "Protocol")) &&
+            (js_int(port, "PublishedPort") == 0 ||
+             js_int(active, "PublishedPort") == js_int(port, "PublishedPort")))
+            return is_loopback(js_str(active, "HostIP"));
+    }
+    return will_be_closed(d, spec, port);
+}
+
+/* Return: a sentence about the public @port, for sw_free(). */
 static char *describe_port(const json_t *spec, const json_t *port, bool has_firewall)
 {
-    const char *text = ports_host_ip_of(spec, port);
+    const char *text = ports_given_host_ip(spec, port);
     SW_CLEANUP(sw_free_ptr) char *address = cli_strdup(sw_ip_text(sw_host_ip_of(text)).s);
     SW_CLEANUP(sw_free_ptr)
     char *number = cli_printf("Port %lld", (long long)js_int(port, "PublishedPort"));
     const char *nodes =
         js_is(port, "PublishMode", "host") ? "the nodes of its tasks" : "every node";
 
-    if (text_prefix(address, "127.") || strcmp(address, "::1") == 0)
-        return NULL;
     return cli_printf("%s becomes public on %s%s: %s, port %lld/%s",
                       js_int(port, "PublishedPort") != 0 ? number : "A free port",
                       *address != '\0' ? address : nodes,
@@ -201,8 +230,11 @@ static char *describe_port(const json_t *spec, const json_t *port, bool has_fire
                       js_str(port, "Protocol"));
 }
 
-/* Return: an object whose keys are the sentences about the ports of @spec, which may be NULL. */
-static json_t *public_ports(const json_t *spec, bool has_firewall)
+typedef bool default_is_closed(const struct deploy *d, const json_t *spec, const json_t *port);
+
+/* Return: an object whose keys are the sentences about the public ports of @spec, which may be NULL. */
+static json_t *public_ports(const struct deploy *d, const json_t *spec,
+                            default_is_closed *is_closed, bool has_firewall)
 {
     json_t *all = json_object();
     const json_t *port;
@@ -212,7 +244,8 @@ static json_t *public_ports(const json_t *spec, bool has_firewall)
     {
         SW_CLEANUP(sw_free_ptr) char *text = describe_port(spec, port, has_firewall);
 
-        if (text != NULL)
+        if (ports_has_default(spec, port) ? !is_closed(d, spec, port)
+                                          : !is_loopback(ports_given_host_ip(spec, port)))
             json_object_set_new(all, text, json_true());
     }
     return all;
@@ -239,8 +272,9 @@ void deploy_print_ports(const struct deploy *d)
 
     json_array_foreach(js_get(d->wanted, "services"), i, spec)
     {
-        json_auto_t *before = public_ports(stack_stored_spec(d, spec), has_firewall);
-        json_auto_t *after = public_ports(spec, has_firewall);
+        json_auto_t *before =
+            public_ports(d, stack_stored_spec(d, spec), is_closed_now, has_firewall);
+        json_auto_t *after = public_ports(d, spec, will_be_closed, has_firewall);
         const char *text;
         json_t *ignored;
 

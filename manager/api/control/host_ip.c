@@ -18,8 +18,7 @@
 
 static bool is_default_loopback(const Swarm__V1__PortConfig *p)
 {
-    return p->source == SOURCE(DEFAULT) && closed_ports_database(p) != NULL &&
-           strcmp(p->host_ip, SW_HOST_IP_LOOPBACK) == 0;
+    return p->source == SOURCE(DEFAULT) && strcmp(p->host_ip, SW_HOST_IP_LOOPBACK) == 0;
 }
 
 /* ---- updates --------------------------------------------------------------------------------- */
@@ -44,12 +43,20 @@ static bool matches(const Swarm__V1__PortConfig *new, const Swarm__V1__PortConfi
     return how == MATCH_PUBLISHED ? published && new->published != 0 : target;
 }
 
-/* @p has no address in the request, and @old is the same port in @current. */
+/* @p has no address in the request, and @old is the same port in @current.
+ * @is_closed: whether the default of @p is loopback; changed if @p keeps the default of @old. */
 static void inherit_port(Swarm__V1__PortConfig *p, const Swarm__V1__PortConfig *old,
-                         const Swarm__V1__ServiceSpec *current)
+                         const Swarm__V1__ServiceSpec *current, bool *is_closed)
 {
     bool asks_for_default = p->source == SOURCE(DEFAULT);
 
+    /* Adding or removing the port of a database must not close or open the others unnoticed. */
+    if (old->published == p->published && old->target == p->target) {
+        if (closed_ports_follows_firewall(old) && closed_ports_database(p) == NULL)
+            *is_closed = false; /* host_ip_decide() has the user choose */
+        else if (is_default_loopback(old) && !asks_for_default)
+            *is_closed = true;
+    }
     if (closed_ports_is_undecided(old, current) && old->published == p->published)
         p->source = SOURCE(GIVEN);
     else if (!asks_for_default && old->source == SOURCE(GIVEN) && old->host_ip[0] != '\0')
@@ -61,8 +68,10 @@ static void inherit_port(Swarm__V1__PortConfig *p, const Swarm__V1__PortConfig *
 }
 
 /* Each current port is paired with at most one new port, because a port may be listed once for each
- * of several addresses. Those that inherit nothing get the source DEFAULT. */
-static void inherit(Swarm__V1__EndpointSpec *next, const Swarm__V1__ServiceSpec *current)
+ * of several addresses. Those that inherit nothing get the source DEFAULT.
+ * @is_closed: one for each port of @next, as for inherit_port(). */
+static void inherit(Swarm__V1__EndpointSpec *next, const Swarm__V1__ServiceSpec *current,
+                    bool *is_closed)
 {
     const Swarm__V1__EndpointSpec *e = current != NULL ? current->endpoint : NULL;
     size_t n = e != NULL ? e->n_ports : 0;
@@ -78,7 +87,7 @@ static void inherit(Swarm__V1__EndpointSpec *next, const Swarm__V1__ServiceSpec 
                     continue;
                 paired[i] = taken[k] = true;
                 if (p->host_ip[0] == '\0')
-                    inherit_port(p, e->ports[k], current);
+                    inherit_port(p, e->ports[k], current, &is_closed[i]);
             }
         }
     }
@@ -87,7 +96,7 @@ static void inherit(Swarm__V1__EndpointSpec *next, const Swarm__V1__ServiceSpec 
             next->ports[i]->source = SOURCE(DEFAULT);
 }
 
-static int resolve_port(Swarm__V1__PortConfig *p, const Swarm__V1__Annotations *a,
+static int resolve_port(Swarm__V1__PortConfig *p, const Swarm__V1__Annotations *a, bool is_closed,
                         struct sw_err *err)
 {
     bool ingress = p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS;
@@ -97,7 +106,7 @@ static int resolve_port(Swarm__V1__PortConfig *p, const Swarm__V1__Annotations *
 
     if (text[0] == '\0') {
         if (p->source == SOURCE(DEFAULT))
-            closed_ports_set_default(p);
+            closed_ports_set_default(p, is_closed);
         return 0;
     }
     p->source = label == NULL && strcmp(text, SW_HOST_IP_ALL) == 0 ? SOURCE(ALL) : SOURCE(GIVEN);
@@ -112,20 +121,24 @@ int host_ip_resolve(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *
                     struct sw_err *err)
 {
     Swarm__V1__EndpointSpec *e = spec->endpoint;
+    const bool has_database = closed_ports_database_in(spec) != NULL;
+    SW_CLEANUP(sw_free_ptr) bool *is_closed = nullptr;
     int r = 0;
 
     if (e == NULL)
         return 0;
+    is_closed = sw_calloc(e->n_ports + 1, sizeof(*is_closed));
     /* A preview resolves a specification twice, so an earlier outcome is taken back first. */
     for (size_t i = 0; i < e->n_ports; i++) {
+        is_closed[i] = has_database || is_default_loopback(e->ports[i]);
         if (is_default_loopback(e->ports[i]))
             pb_set_string(&e->ports[i]->host_ip, "");
         else if (e->ports[i]->source == SOURCE(ALL))
             pb_set_string(&e->ports[i]->host_ip, SW_HOST_IP_ALL);
     }
-    inherit(e, current);
+    inherit(e, current, is_closed);
     for (size_t i = 0; r == 0 && i < e->n_ports; i++)
-        r = resolve_port(e->ports[i], spec->annotations, err);
+        r = resolve_port(e->ports[i], spec->annotations, is_closed[i], err);
     return r;
 }
 
@@ -198,7 +211,7 @@ int host_ip_decide(const struct view *v, Swarm__V1__ServiceSpec *spec,
         /* Only a new task can take over a change of a host-mode port. */
         if (closed_ports_is_undecided(p, spec) &&
             (replaces_tasks || p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS))
-            closed_ports_set_default(p);
+            closed_ports_set_default(p, false);
     }
     return 0;
 }
@@ -262,7 +275,7 @@ void host_ip_warn_of_defaults(const struct view *v, const Swarm__V1__ServiceSpec
         sw_buf_printf(&text,
                       " (%s) is published on " SW_HOST_IP_LOOPBACK " only; open it to other "
                       "machines with ",
-                      closed_ports_database(p));
+                      closed_ports_reason(p, spec).text);
         closed_ports_edit(p, true, &text);
         sw_strs_add(out, sw_buf_str(&text));
         sw_buf_clear(&text);

@@ -9,8 +9,8 @@
  * 4. In an update, the address that the port has now. Docker's client drops the field from what it
  *    sends back, and that must not open the port on all addresses. A client that knows the field
  *    skips this step with DefaultHostIP, which is read into PortConfig.source.
- * 5. The default: loopback for the port of a database. Any other port gets all addresses, but a node
- *    with a firewall closes it to other machines.
+ * 5. The default: loopback if any port of the service is that of a database, so also for 15672 beside
+ *    5672. Otherwise the port gets all addresses, but a node with a firewall closes it to other machines.
  *
  * A label with an unusable address is skipped, but the port then gets 127.0.0.1 if 3 and 4 give none.
  *
@@ -18,7 +18,9 @@
  * The stored specification has the outcome in PortConfig.host_ip and PortConfig.source.
  *
  * An *undecided* port is one that an earlier version stored without an address. It is open on every
- * node, and gets the default only when that does not close it. */
+ * node, and gets the default only when that does not close it. Likewise, a port that has got all addresses
+ * by default keeps them beside the port of a database, whether 2.0 stored it so or an update adds that port.
+ * If either kind is public and the default would close it, the update is refused. */
 #ifndef SWARM_MANAGER_API_CONTROL_HOST_IP_H
 #define SWARM_MANAGER_API_CONTROL_HOST_IP_H
 

@@ -597,20 +597,33 @@ static const char *firewall_of(const Swarm__V1__Node *n)
     return d != NULL ? d->firewall->name : "";
 }
 
-/* The labels of a node with a firewall decide whether host-mode ports are on it. */
-static void mark_ports(struct problems *p, const Swarm__V1__Node *before,
-                       const Swarm__V1__Node *after)
+/* Marks the services with published ports: @all, or those that have the port of a database. */
+static void mark_ports(struct problems *p, bool all)
 {
-    if (strcmp(firewall_of(before), firewall_of(after)) == 0 &&
-        (*firewall_of(after) == '\0' || !nodes_spec_differs(before, after)))
-        return;
     view_each(o, p->view, VIEW_SERVICE)
     {
         const Swarm__V1__ServiceSpec *spec = ((const Swarm__V1__Service *)o->msg)->spec;
 
-        if (spec != NULL && spec->endpoint != NULL && spec->endpoint->n_ports > 0)
+        if (spec != NULL && spec->endpoint != NULL && spec->endpoint->n_ports > 0 &&
+            (all || closed_ports_database_in(spec) != NULL))
             mark_service(p, o->key);
     }
+}
+
+/* The labels of a node decide whether host-mode ports are on it. A node without a firewall matters only
+ * for the ports beside that of a database. */
+static void mark_ports_of_node(struct problems *p, const Swarm__V1__Node *before,
+                               const Swarm__V1__Node *after)
+{
+    if (strcmp(firewall_of(before), firewall_of(after)) != 0)
+        mark_ports(p, true);
+    else if (before == NULL || after == NULL || nodes_spec_differs(before, after))
+        mark_ports(p, *firewall_of(after) != '\0');
+}
+
+static uint32_t release_of(const Swarm__V1__Cluster *c)
+{
+    return c != NULL ? c->release : 0;
 }
 
 static void node_changed(struct problems *p, const Swarm__V1__Node *before,
@@ -680,11 +693,13 @@ void problems_note(struct problems *p, const struct view_change *c)
         mark_nodes(p);
     if (c->kind == VIEW_SERVICE && stops_or_starts(c->before, c->after))
         mark_findings(p); /* it may be a dependency */
+    if (c->kind == VIEW_CLUSTER && release_of(c->before) != release_of(c->after))
+        mark_ports(p, false);
     if (c->kind == VIEW_TASK) {
         task_changed(p, c->before, c->after);
     } else if (c->kind == VIEW_NODE) {
         node_changed(p, c->before, c->after);
-        mark_ports(p, c->before, c->after);
+        mark_ports_of_node(p, c->before, c->after);
     } else if (c->kind == VIEW_VOLUME) {
         diverged_index_note(&p->diverged, c);
         mark_diverged(p, c->before);

@@ -8,6 +8,9 @@
 #include <cmocka.h>
 
 #include "manager/api/control/host_ip.h"
+#include "manager/service/scheduler/closed_ports.h"
+#include "manager/view/each.h"
+#include "manager/view/node/release.h"
 #include "manager/view/spec_compare.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/api/control/fake.h"
@@ -58,7 +61,11 @@ static void address_comes_from_label_then_field_then_current_port(void **state)
         { "0:80@10.0.0.1 0:81", "0:81 0:80", NULL, NULL, "[][10.0.0.1]" },
         { "1:80@10.0.0.1", "1:80@*", NULL, NULL, "[]" },
         { "1:80@10.0.0.1", "1:80", "swarm.host-ip", "*", "[]" },
-        { "", "16379:6379 0:5432 6379:80", NULL, NULL, "[127.0.0.1][127.0.0.1][]" },
+        { "", "16379:6379 0:5432 6379:80", NULL, NULL, "[127.0.0.1][127.0.0.1][127.0.0.1]" },
+        { "", "6379:80", NULL, NULL, "[]" },
+        { "", "1:15672 2:5672", NULL, NULL, "[127.0.0.1][127.0.0.1]" },
+        { "", "1:9300 2:9200@10.0.0.1", NULL, NULL, "[127.0.0.1][10.0.0.1]" },
+        { "", "1:15672 2:5672", "swarm.host-ip.1", "*", "[][127.0.0.1]" },
         { "", "1:6379@0.0.0.0 2:6379@*", NULL, NULL, "[0.0.0.0][]" },
         { "", "1:6379 2:6379", "swarm.host-ip.2", "*", "[127.0.0.1][]" },
         { "1:6379", "1:6379 2:5432", NULL, NULL, "[][127.0.0.1]" },
@@ -224,6 +231,104 @@ static void stored_port_follows_the_firewall_once_that_closes_nothing(void **sta
     assert_true(spec_same_tasks(stored()->spec, stored()->previous_spec));
 }
 
+/* As "swarm deploy" sends it. */
+static Swarm__V1__ServiceSpec *deployed_with(const char *ports, const char *label,
+                                             const char *value)
+{
+    Swarm__V1__ServiceSpec *spec = spec_with("a", ports, label, value);
+
+    for (size_t i = 0; i < spec->endpoint->n_ports; i++)
+        spec->endpoint->ports[i]->source = SWARM__V1__PORT_CONFIG__SOURCE__DEFAULT;
+    return spec;
+}
+
+/* As 2.0 has stored it: 15672 is open, and 5672 is on loopback. */
+static void store_broker_with_open_port(void)
+{
+    struct sw_err err;
+    struct txn *x;
+    Swarm__V1__Service *s;
+
+    assert_int_equal(create("a", "1:15672 2:5672", &err), 0);
+    x = model_begin(&f.m);
+    s = txn_edit_service(x, view_service(f.m.view, stored()->meta->key));
+    pb_set_string(&s->spec->endpoint->ports[0]->host_ip, "");
+    model_commit(&f.m, x);
+}
+
+static void second_port_of_a_database_stays_open_until_the_user_chooses(void **)
+{
+    struct sw_err err;
+
+    set_firewall(model_node(&f.m, "n1", 1000000000, 1 << 30), "");
+    store_broker_with_open_port();
+    assert_int_equal(update(spec_with("a", "1:15672 2:5672", NULL, NULL), 2, &err), 0);
+    assert_port("", true);
+    assert_int_equal(update(deployed_with("1:15672 2:5672", NULL, NULL), 2, &err), SW_E_INVALID);
+    assert_string_equal(
+        err.msg, "port 1 (same service as AMQP) is public, which is no longer the default: keep it "
+                 "open with the service label swarm.host-ip.1=* (or 0.0.0.0:1:15672 for IPv4), or "
+                 "close it with swarm.host-ip.1=127.0.0.1");
+
+    assert_int_equal(update(deployed_with("1:15672 2:5672", "swarm.host-ip.1", "*"), 2, &err), 0);
+    assert_port("", false);
+    assert_int_equal(update(NULL, 0, &err), 0);
+    assert_port("", true);
+    assert_int_equal(
+        update(deployed_with("1:15672 2:5672", "swarm.host-ip.1", "127.0.0.1"), 2, &err), 0);
+    assert_int_equal(update(NULL, 0, &err), 0);
+    assert_port("127.0.0.1", true);
+}
+
+static void second_port_that_firewalls_close_everywhere_needs_no_choice(void **)
+{
+    struct sw_err err;
+
+    set_firewall(model_node(&f.m, "n1", 1000000000, 1 << 30), "ufw");
+    store_broker_with_open_port();
+    assert_int_equal(update(deployed_with("1:15672 2:5672", "a", "b"), 0, &err), 0);
+    assert_port("", true);
+}
+
+static void second_port_is_not_reported_while_the_cluster_is_mixed(void **)
+{
+    const uint64_t node = model_node(&f.m, "n1", 1000000000, 1 << 30);
+    struct txn *x;
+
+    set_firewall(node, "");
+    store_broker_with_open_port();
+    assert_true(closed_ports_find_undecided(f.m.view, stored()->spec, NULL));
+    x = model_begin(&f.m);
+    txn_edit_node(x, view_node(f.m.view, node))->description->release = SW_RELEASE_PREVIOUS;
+    view_each(o, f.m.view, VIEW_CLUSTER)
+    {
+        ((Swarm__V1__Cluster *)txn_edit(x, o))->release = SW_RELEASE_PREVIOUS;
+    }
+    model_commit(&f.m, x);
+    assert_false(closed_ports_find_undecided(f.m.view, stored()->spec, NULL));
+}
+
+static void added_database_port_does_not_close_a_public_one(void **)
+{
+    struct sw_err err;
+
+    set_firewall(model_node(&f.m, "n1", 1000000000, 1 << 30), "");
+    assert_int_equal(create("a", "1:80", &err), 0);
+    assert_int_equal(update(deployed_with("1:80 2:5432", NULL, NULL), 0, &err), SW_E_INVALID);
+    assert_non_null(strstr(err.msg, "port 1 (same service as PostgreSQL) is public"));
+}
+
+static void removed_database_port_opens_the_others_only_in_a_deploy(void **)
+{
+    struct sw_err err;
+
+    assert_int_equal(create("a", "1:15672 2:5672", &err), 0);
+    assert_int_equal(update(spec_with("a", "1:15672", NULL, NULL), 0, &err), 0);
+    assert_port("127.0.0.1", true);
+    assert_int_equal(update(deployed_with("1:15672", NULL, NULL), 0, &err), 0);
+    assert_port("", true);
+}
+
 int main(void)
 {
 #define T(t) cmocka_unit_test_setup_teardown(t, fake_setup, fake_teardown)
@@ -232,6 +337,11 @@ int main(void)
         T(services_share_a_port_unless_their_addresses_overlap),
         T(stored_database_port_stays_open_until_the_user_chooses),
         T(stored_port_follows_the_firewall_once_that_closes_nothing),
+        T(second_port_of_a_database_stays_open_until_the_user_chooses),
+        T(second_port_that_firewalls_close_everywhere_needs_no_choice),
+        T(second_port_is_not_reported_while_the_cluster_is_mixed),
+        T(added_database_port_does_not_close_a_public_one),
+        T(removed_database_port_opens_the_others_only_in_a_deploy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
