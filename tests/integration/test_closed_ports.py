@@ -190,4 +190,6 @@ def test_ufw_closes_a_port_until_it_is_opened(lab, ufw, tmp_path):
     wait_for("the proxy", lambda: lab.get(2, 80, seconds=1) is not None)
     with Netns(name=f"swl-{lab.name}-client"):
         socket.create_connection((lab.ip(2), 443), 10).close()
+    found = lab.api("GET", "/problems")
+    assert [p for p in found["Problems"] + found["Pending"] if p["Kind"].startswith("port-")] == []
     swarm(lab, "https", "disable")

@@ -7,6 +7,7 @@
 #include "common/rules/label.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/each.h"
+#include "manager/view/https/settings.h"
 #include "manager/view/node/release.h"
 #include "proto/pb.h"
 
@@ -50,9 +51,10 @@ bool closed_ports_follows_firewall(const Swarm__V1__PortConfig *p)
     return p->source == SOURCE(DEFAULT) && p->host_ip[0] == '\0';
 }
 
+/* The proxy's ports are stored in the same form, but "swarm https enable" is the decision to open them. */
 bool closed_ports_is_undecided(const Swarm__V1__PortConfig *p, const Swarm__V1__ServiceSpec *spec)
 {
-    return p->source == SOURCE(GIVEN) && p->host_ip[0] == '\0' &&
+    return p->source == SOURCE(GIVEN) && p->host_ip[0] == '\0' && !https_is_proxy(spec) &&
            closed_ports_label(p, spec->annotations) == NULL;
 }
 

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "manager/api/control/host_ip.h"
+#include "manager/https/policy/proxy_service.h"
 #include "manager/service/scheduler/closed_ports.h"
 #include "manager/view/each.h"
 #include "manager/view/node/release.h"
@@ -329,6 +330,16 @@ static void removed_database_port_opens_the_others_only_in_a_deploy(void **)
     assert_port("", true);
 }
 
+static void ports_of_the_proxy_are_decided(void **)
+{
+    const Swarm__V1__HttpsSettings settings = SWARM__V1__HTTPS_SETTINGS__INIT;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *proxy = proxy_service_spec(&settings, NULL, 0);
+
+    set_firewall(model_node(&f.m, "n1", 1000000000, 1 << 30), "ufw");
+    assert_false(closed_ports_find_undecided(f.m.view, proxy, NULL));
+    assert_false(closed_ports_find(f.m.view, proxy, NULL));
+}
+
 int main(void)
 {
 #define T(t) cmocka_unit_test_setup_teardown(t, fake_setup, fake_teardown)
@@ -342,6 +353,7 @@ int main(void)
         T(second_port_is_not_reported_while_the_cluster_is_mixed),
         T(added_database_port_does_not_close_a_public_one),
         T(removed_database_port_opens_the_others_only_in_a_deploy),
+        T(ports_of_the_proxy_are_decided),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
