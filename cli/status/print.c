@@ -350,6 +350,7 @@ static void print_routes(const struct page *p, const json_t *routes)
 
     add_count(&text, js_int(routes, "Working"), "working");
     add_count(&text, js_int(routes, "Stopped"), "of stopped services");
+    add_count(&text, js_int(routes, "Unknown"), "in an unknown state");
     add_count(&text, (int64_t)js_len(routes, "Failing"), "not working:");
     print_text(p, "Routes", text.len > 0 ? sw_buf_str(&text) : "none", 1);
     print_rows(p, js_get(routes, "Failing"), ROWS_SHOWN, describe_route);

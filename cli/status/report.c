@@ -118,6 +118,7 @@ static void add_summary(json_t *report, const json_t *summary)
     static const char *const members[] = { "Time",     "Nodes",  "Managers", "FullestDisk",
                                            "Services", "Stacks", "Routes",   "Backups",
                                            "Alerts",   "Data" };
+    const long long unconfirmed = js_int(summary, "Nodes.Unconfirmed");
     const json_t *node;
     size_t i;
 
@@ -128,6 +129,12 @@ static void add_summary(json_t *report, const json_t *summary)
     js_set(report, "Stacks.Unconverged", stacks_of(js_get(report, "Services.Unconverged")));
     if (js_get(report, "Problems") != NULL)
         js_set(report, "Stacks.WithProblems", stacks_of(js_get(report, "Problems")));
+    if (unconfirmed > 0)
+        add_unchecked(
+            report, cli_printf("The state of %lld node%s, which %s not reported since the managers "
+                               "started. See \"swarm node ls\".",
+                               unconfirmed, unconfirmed == 1 ? "" : "s",
+                               unconfirmed == 1 ? "has" : "have"));
     json_array_foreach(js_get(report, "Data.IncompleteNodes"), i, node)
         add_unchecked(report, cli_printf("Some volumes of %s: it has too many to report them all.",
                                          js_text(node)));

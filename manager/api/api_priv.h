@@ -124,6 +124,9 @@ struct sw_ip_text api_address_text(const Swarm__V1__Network *n, uint32_t addr);
 /** api_attached_network_json() - a network as it appears inside a task. */
 json_t *api_attached_network_json(const struct view_object *o);
 json_t *api_node_json(const struct api *a, const struct view_node *n);
+struct unconfirmed;
+/* api_unconfirmed() - the nodes that have not reported yet (verdict/unconfirmed.h), borrowed; may be NULL. */
+const struct unconfirmed *api_unconfirmed(const struct api *a);
 /** api_is_docker_program() - true if the request comes from the program "docker". */
 bool api_is_docker_program(const struct http_request *req);
 /** api_listed_node_json() - a node in a list. With @for_docker, Status.State also names the

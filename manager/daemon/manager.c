@@ -246,6 +246,7 @@ static int build_core(struct manager *m, struct sw_err *err)
     m->leader_announce = leader_announce_new(&y);
     m->problems = problem_monitor_new(m->view);
     problem_monitor_set_leader(m->problems, false, sw_now_ns() / SW_NS_PER_MS);
+    manager_unconfirmed_init(m);
     manager_loops_new(m);
     m->migration = manager_migration_new(m);
     return 0;
@@ -429,6 +430,7 @@ void manager_stop(struct manager *m)
     sw_timer_fini(&m->keys.timer);
     sw_timer_fini(&m->write_timer);
     sw_timer_fini(&m->trim_timer);
+    sw_timer_fini(&m->unconfirmed.timer);
     discovery_free(sw_steal(m->discovery));
     runner_stop(m->migration);
     runner_stop(m->runner);

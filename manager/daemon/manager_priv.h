@@ -67,6 +67,12 @@ struct manager_excluded {  /* manager_excluded.c */
     int64_t opened_ns;     /* view_time() when this process first became the leader */
 };
 
+struct manager_unconfirmed { /* manager_unconfirmed.c */
+    struct sw_timer timer;   /* runs while there is a leader and some node is unconfirmed */
+    int64_t leaderless_ns;   /* CLOCK_MONOTONIC: when the leader was lost; 0 if it has not been */
+    bool is_asking;          /* the leader */
+};
+
 struct manager {
     uv_loop_t *loop;
     const char *state_dir;
@@ -83,6 +89,7 @@ struct manager {
     struct manager_keys keys;
     struct manager_alert_files alert_files;
     struct manager_excluded excluded;
+    struct manager_unconfirmed unconfirmed;
     struct write_check write_check;
     struct sw_timer write_timer; /* runs while Raft does */
 
@@ -362,6 +369,16 @@ void manager_on_task_leases(struct sw_rpc_stream *s, const uint8_t *bytes, size_
 void manager_on_usage(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 /* manager_poll_usage() - bring the visualizer's figures up to date; @arg: the manager. */
 void manager_poll_usage(void *arg);
+typedef void manager_usage_done(const uint8_t *bytes, size_t len, const struct sw_err *failed,
+                                void *manager);
+/* manager_ask_usage() - ask the leader for a UsageReply. Return: true if @done will be called. */
+[[nodiscard]] bool manager_ask_usage(struct manager *m, manager_usage_done *done);
+
+/* manager_unconfirmed.c */
+/* manager_unconfirmed_init() - after m->problems and m->dispatcher exist: all ready nodes are unconfirmed. */
+void manager_unconfirmed_init(struct manager *m);
+/* manager_unconfirmed_set_leader() - call it when m->leader_id has changed. */
+void manager_unconfirmed_set_leader(struct manager *m, bool has_leader);
 
 /* manager_serve.c */
 /* manager_watch_node() - a node changed; one that lost rights loses its connections, too: what a

@@ -123,6 +123,7 @@ static void on_leader_changed(void *arg, uint64_t member, const char *address)
     (void)snprintf(m->leader_addr, sizeof(m->leader_addr), "%s", address);
     leader_link_set(m->link, self ? "" : address);
     problem_monitor_set_leader(m->problems, member != 0, sw_now_ns() / SW_NS_PER_MS);
+    manager_unconfirmed_set_leader(m, member != 0);
     alerts_set_leader(m->alerts, member != 0);
     visualizer_set_raft(m->visualizer, m->file->raft_id, member);
     dispatcher_managers_changed(m->dispatcher);

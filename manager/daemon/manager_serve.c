@@ -16,6 +16,7 @@
 #include "manager/dispatcher/image/holders.h"
 #include "manager/dispatcher/image/relay.h"
 #include "manager/dispatcher/image/release.h"
+#include "manager/status/problems/monitor.h"
 #include "manager/view/each.h"
 #include "manager/view/node/machine.h"
 #include "manager/view/node_index.h"
@@ -444,10 +445,12 @@ static void on_visualizer(struct manager *m)
 
     if (m->file->visualizer_addr[0] == '\0' || m->visualizer != NULL)
         return;
-    if (visualizer_new(&m->visualizer, &o, &err) < 0)
+    if (visualizer_new(&m->visualizer, &o, &err) < 0) {
         log_error("visualizer not started: %s", err.msg); /* the cluster works without it */
-    else
-        visualizer_set_raft(m->visualizer, m->file->raft_id, m->leader_id);
+        return;
+    }
+    visualizer_set_raft(m->visualizer, m->file->raft_id, m->leader_id);
+    visualizer_set_unconfirmed(m->visualizer, problem_monitor_unconfirmed(m->problems));
 }
 
 int manager_serve(struct manager *m, struct sw_err *err)

@@ -57,25 +57,31 @@ static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *fail
         show(arg, reply->nodes[i]);
 }
 
-void manager_poll_usage(void *arg)
+bool manager_ask_usage(struct manager *m, manager_usage_done *done)
 {
     static const Swarm__V1__Empty empty = SWARM__V1__EMPTY__INIT;
-    struct manager *m = arg;
     struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_USAGE,
                                 .msg = &empty.base,
                                 .deadline_ms = 4000,
-                                .done = on_reply,
+                                .done = done,
                                 .arg = m };
-    struct sw_rpc_conn *conn;
     struct sw_err err;
+    struct sw_rpc_conn *conn = leader_link_conn(m->link, &err);
+
+    if (conn != NULL && sw_rpc_call(conn, &call, &err) == 0)
+        return true;
+    log_debug("usage not asked for: %s", err.msg);
+    return false;
+}
+
+void manager_poll_usage(void *arg)
+{
+    struct manager *m = arg;
 
     if (m->stopping)
         return;
-    if (m->leading) {
+    if (m->leading)
         dispatcher_usage(m->dispatcher, show, m);
-        return;
-    }
-    conn = leader_link_conn(m->link, &err);
-    if (conn != NULL && sw_rpc_call(conn, &call, &err) < 0)
-        log_debug("usage not asked for: %s", err.msg);
+    else
+        (void)manager_ask_usage(m, on_reply); /* the next poll tries again */
 }

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Health checks and dependencies after a reboot, planned reboots, and the exit of the manager process at a demotion."""
+import json
+import os
 import pathlib
+import re
 from collections.abc import Iterator
 
 import pytest
@@ -59,6 +62,36 @@ def test_traffic_and_dependents_wait_for_health_after_a_power_failure(lab: Lab, 
     assert lab.wait_running("app", 1, 60)[0]["ID"] == app["ID"]
     wait_for("both services", lambda: starts.read_text() == "start\n" * 2 and lab.get(1, PORT), 60)
     assert "Err" not in status(lab, "app")
+
+
+def test_node_that_has_not_reported_since_the_start_is_unknown(lab: Lab) -> None:
+    def get(*where: str) -> str:
+        return lab.run("exec", 1, "--", "curl", "-sf", "--noproxy", "*", "-m", "10", *where, check=False)
+
+    def states() -> list[str]:
+        return swarm(lab, "node", "ls", "--format", "{{.Status}}", check=False).stdout.split()
+
+    def on_page() -> list[str]:
+        return [n["state"] for n in json.loads(get("http://127.0.0.1:8080/state.json") or "{}").get("nodes", [])]
+    swarm(lab, "service", "create", *QUICK, "--name", "far", "--constraint", "node.hostname==node2",
+          "--update-monitor", "1ms", "busybox:1", "sleep", "1000")
+    task, = lab.wait_running("far", 1, 60)
+    for node in (1, 2):
+        lab.run("kill", node, "all")
+    lab.run("start", 1)
+    wait_for("the manager's own node", lambda: states() == ["Ready", "Unknown"] and on_page() == ["ready", "unknown"])
+    said = swarm(lab, "status", fails=True).stdout
+    assert "1 ready, 1 in an unknown state" in said and "No problems" not in said
+    assert lab.api("GET", "/problems")["Problems"] == []
+    said = swarm(lab, "service", "scale", "--wait", "--wait-timeout", "2s", "far=1", fails=True).output
+    assert "node2 is unknown" in said
+    metrics = get("--unix-socket", os.path.dirname(lab.sock(1)) + "/manager/manager.sock", "http://manager/metrics")
+    assert re.findall(r"^swarm_cluster_node_ready.* (\d)$", metrics, re.M) == ["1", "0"]
+
+    lab.run("start", 2)
+    wait_for("the other node", lambda: states() == ["Ready"] * 2 and on_page() == ["ready"] * 2, 60)
+    assert lab.wait_running("far", 1, 60)[0]["ID"] == task["ID"]
+    swarm(lab, "service", "rm", "far")
 
 
 def test_planned_reboot_moves_tasks_and_expires(lab: Lab) -> None:

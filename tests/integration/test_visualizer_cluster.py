@@ -284,3 +284,33 @@ def test_last_hour_survives_a_kill_of_the_manager(lab, chrome):
         return False
 
     wait_for("the gap is selected", select_the_gap)
+
+
+def test_every_manager_shows_a_node_as_unknown_until_it_reports(lab, chrome):
+    """It restarts all nodes, which ends the options of node 2."""
+    def states(node):
+        text = lab.run("exec", node, "--", "curl", "-sf", "--noproxy", "*", "-m", "5",
+                       "http://127.0.0.1:8080/state.json", check=False)
+        return {n["name"]: n["state"] for n in json.loads(text or "{}").get("nodes", [])}
+
+    def all_show(last):
+        expected = {"node1": "ready", "node2": "ready", "node3": "ready", "node4": last}
+        return all(states(node) == expected for node in (1, 2, 3))
+    lab.docker("swarm", "update", "--dispatcher-heartbeat", "60s")  # no node is marked down
+    for node in (1, 2, 3, 4):
+        lab.run("kill", node, "all")
+    for node in (1, 2, 3):
+        lab.run("start", node)
+    wait_for("the managers' nodes", lambda: all_show("unknown"), 60)
+    PORTS[1] = lab.forward(1, 8080)
+    show(chrome, 1)
+    chrome.sees("#board", "it has not reported yet", 30)
+    assert "No problems" not in chrome.texts("#verdict")[0]
+    lab.run("start", 4)
+    wait_for("the worker", lambda: all_show("ready"), 60)
+
+    former = lab.leader()
+    others = [node for node in (1, 2, 3) if node != former]
+    lab.run("kill", former, "swarm-manager")
+    for _ in range(20):
+        assert all(set(states(node).values()) == {"ready"} for node in others)

@@ -80,7 +80,7 @@ static char *status_of(const json_t *node)
     size_t i;
     json_t *p;
 
-    human_state(&b, js_str(node, "Status.State"));
+    human_state(&b, js_bool(node, "Status.Unconfirmed") ? "unknown" : js_str(node, "Status.State"));
     json_array_foreach(js_get(node, "Status.Problems"), i, p)
     {
         const char *kind = js_str(p, "Kind");

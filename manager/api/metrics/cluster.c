@@ -254,26 +254,21 @@ static void certificate_problem(struct sample *s)
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
-static size_t state_index(const Swarm__V1__Node *n)
-{
-    return n->status != NULL && (size_t)n->status->state < CLUSTER_NODE_STATES ? n->status->state
-                                                                               : 0;
-}
-
 static void node_info(struct sample *s)
 {
     const Swarm__V1__Node *n = s->o->msg;
+    const Swarm__V1__NodeState state = unconfirmed_node_state(s->report->unconfirmed, n);
 
-    s->report->nodes[state_index(n)]++;
+    s->report->nodes[(size_t)state < CLUSTER_NODE_STATES ? state : 0]++;
     s->labels[2] = (struct sw_metric_label){ "role", node_role_name(n) };
     s->labels[3] = (struct sw_metric_label){ "availability", node_availability_name(n) };
-    s->labels[4] = (struct sw_metric_label){ "state", node_state_name(node_state(n)) };
+    s->labels[4] = (struct sw_metric_label){ "state", node_state_name(state) };
     put(s, 1);
 }
 
 static void node_ready(struct sample *s)
 {
-    put(s, node_is_ready(s->o->msg));
+    put(s, node_is_ready(s->o->msg) && !unconfirmed_node(s->report->unconfirmed, s->o->msg));
 }
 
 /* A node can have problems of one kind for several networks, but a series may appear only once. */
@@ -483,7 +478,7 @@ static const struct sw_metric volume_metrics[] = {
     { "swarm_replicated_volume_size_bytes", SW_METRIC_GAUGE, "Size of the volume." },
 };
 
-static void write_states(const struct view *v, struct sw_buf *out)
+static void write_states(const struct view *v, const struct unconfirmed *u, struct sw_buf *out)
 {
     static const struct sw_metric metric = { "swarm_replicated_volume_state", SW_METRIC_GAUGE,
                                              "1 for the state that the volume is in." };
@@ -496,15 +491,16 @@ static void write_states(const struct view *v, struct sw_buf *out)
         if (record->config->state != REPLICA_STATE(REMOVING))
             sw_metric_sample(out, &metric,
                              SW_METRIC_LABELS({ "volume", r->name },
-                                              { "state", replicated_volume_state(v, record) }),
+                                              { "state", unconfirmed_volume_state(u, v, record) }),
                              1);
     }
 }
 
 /* Write the metrics of all replicated volumes, with their headers. */
-static void replicated_metrics_write(const struct view *v, struct sw_buf *out)
+static void replicated_metrics_write(const struct view *v, const struct unconfirmed *u,
+                                     struct sw_buf *out)
 {
-    write_states(v, out);
+    write_states(v, u, out);
     for (size_t i = 0; i < SW_ARRAY_LEN(volume_metrics); i++) {
         sw_metric_header(out, &volume_metrics[i]);
         replicated_volume_each(r, v)
@@ -512,8 +508,10 @@ static void replicated_metrics_write(const struct view *v, struct sw_buf *out)
             const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, r);
             const uint64_t values[SW_ARRAY_LEN(volume_metrics)] = {
                 replicated_volume_is_paired(record) && record->degraded[0] == '\0' &&
-                    strcmp(replicated_volume_state(v, record), "differing") != 0,
-                record->unavailable[0] == '\0' && !record->frozen && !record->damaged,
+                    strcmp(replicated_volume_state(v, record), "differing") != 0 &&
+                    !unconfirmed_volume(u, v, record),
+                record->unavailable[0] == '\0' && !record->frozen && !record->damaged &&
+                    !unconfirmed_node(u, view_node_msg(view_node(v, record->config->primary))),
                 record->nearly_full_ns != 0,
                 record->size_bytes,
             };
@@ -553,11 +551,12 @@ static void write_totals(const struct cluster_report *r, struct sw_buf *out)
 }
 
 void cluster_report_init(struct cluster_report *r, const struct view *v, struct tally *tally,
-                         int64_t now_ns)
+                         const struct unconfirmed *u, int64_t now_ns)
 {
     *r = (struct cluster_report){
         .view = v,
         .tally = tally,
+        .unconfirmed = u,
         .now_ns = now_ns,
         .end_key = view_next_key(v),
         .modified = json_object(),
@@ -598,7 +597,7 @@ int cluster_report_step(struct cluster_report *r, struct sw_buf *out)
     if (++r->family < SW_ARRAY_LEN(families))
         return CLUSTER_REPORT_MORE;
     backup_metrics_write(r->view, r->now_ns, out);
-    replicated_metrics_write(r->view, out);
+    replicated_metrics_write(r->view, r->unconfirmed, out);
     write_totals(r, out);
     return CLUSTER_REPORT_END;
 }

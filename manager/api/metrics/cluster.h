@@ -9,6 +9,7 @@
 #include "common/base/buf.h"
 #include "manager/api/metrics/tally.h"
 #include "manager/status/problems/diverged.h"
+#include "manager/status/problems/verdict/unconfirmed.h"
 #include "manager/view/cursor.h"
 
 #define CLUSTER_NODE_STATES 4
@@ -18,6 +19,7 @@ enum { CLUSTER_REPORT_MORE = 0, CLUSTER_REPORT_END = 1 };
 struct cluster_report { /* private */
     const struct view *view;
     struct tally *tally;
+    const struct unconfirmed *unconfirmed;
     int64_t now_ns;
     uint64_t end_key; /* objects from this key on are newer than the report */
     size_t family;    /* the metric that is being written */
@@ -29,10 +31,10 @@ struct cluster_report { /* private */
     uint64_t nodes[CLUSTER_NODE_STATES];
 };
 
-/** cluster_report_init() - @v and @tally are borrowed until cluster_report_fini(). @now_ns: since
+/** cluster_report_init() - @v, @tally and @u, which may be NULL, are borrowed until cluster_report_fini(). @now_ns: since
  * 1970. */
 void cluster_report_init(struct cluster_report *r, const struct view *v, struct tally *tally,
-                         int64_t now_ns);
+                         const struct unconfirmed *u, int64_t now_ns);
 void cluster_report_fini(struct cluster_report *r); /* legal on a zeroed struct */
 /** cluster_report_step() - count one task, read one record of a volume, or append the samples of one object to @out.
  * Return: CLUSTER_REPORT_MORE; CLUSTER_REPORT_END. */

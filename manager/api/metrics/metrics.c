@@ -207,7 +207,8 @@ static void on_metrics(struct http_request *req, void *arg)
     s->self = m->o.self(m->o.arg);
     s->leading = *m->o.leading;
     if (s->leading) {
-        cluster_report_init(&s->report, v, m->tally, sw_now_ns());
+        cluster_report_init(&s->report, v, m->tally, problem_monitor_unconfirmed(m->o.problems),
+                            sw_now_ns());
         n_objects = view_count(v, VIEW_SERVICE) + view_count(v, VIEW_NODE) +
                     view_count(v, VIEW_VOLUME) +
                     (tally_is_complete(m->tally) ? 0 : view_count(v, VIEW_TASK));

@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
 #include "manager/status/problems/failed_drain.h"
+#include "manager/status/problems/monitor.h"
 #include "manager/status/why/text.h"
 #include "manager/storage/move/left_behind.h"
 #include "manager/view/names.h"
@@ -173,6 +174,11 @@ static json_t *reboot_json(const Swarm__V1__Node *n)
     return o;
 }
 
+const struct unconfirmed *api_unconfirmed(const struct api *a)
+{
+    return a->o.problems != NULL ? problem_monitor_unconfirmed(a->o.problems) : NULL;
+}
+
 json_t *api_node_json(const struct api *a, const struct view_node *n)
 {
     const Swarm__V1__Node *node = n->n;
@@ -192,6 +198,8 @@ json_t *api_node_json(const struct api *a, const struct view_node *n)
                        node_reason(node) == NODE_REASON(LEFT) ? "left" : "release-refused");
     (void)json_object_set_new(status, "Addr",
                               json_string(node->status != NULL ? node->status->addr : ""));
+    api_put_flag(status, "Unconfirmed",
+                 unconfirmed_node(api_unconfirmed(a), node)); /* an extension */
     add_problems(a->view, node, status);
     add_drain_warning(a->view, n, status);
     (void)json_object_set_new(o, "Status", status);

@@ -11,6 +11,7 @@
 #include "manager/api/status/examine.h"
 #include "manager/https/policy/labels.h"
 #include "manager/status/problems/verdict/route_state.h"
+#include "manager/status/problems/verdict/unconfirmed.h"
 #include "manager/status/why/awaited_move.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_history.h"
@@ -20,6 +21,7 @@
 /* For conditions that no change of the service or its tasks ends. */
 #define PROXY_AGAIN_NS SW_NS_PER_S
 #define MOVE_AGAIN_NS  SW_NS_PER_S
+#define NODES_AGAIN_NS (SW_NS_PER_S / 4)
 #define DATA_AGAIN_NS  (5 * SW_NS_PER_S)
 /* By then each proxy has reported a failure of its first probe (agent/https/proxy/probe.c), also a timeout. */
 #define PROBED_NS (5 * SW_NS_PER_S)
@@ -212,6 +214,7 @@ static enum stack_finding judge_crash_loop(struct examination *e)
 
 static enum stack_finding judge_tasks(struct examination *e)
 {
+    const struct unconfirmed *unconfirmed = api_unconfirmed(e->c->a);
     const struct sw_verdict *v = e->v;
 
     /* A task stays on a node that its constraints exclude until its data has been moved. */
@@ -234,6 +237,8 @@ static enum stack_finding judge_tasks(struct examination *e)
     if (v->state == SW_VERDICT_PENDING) {
         if (v->monitor_left_ns > 0)
             again_in(e, v->monitor_left_ns);
+        if (unconfirmed != NULL && unconfirmed->is_active)
+            again_in(e, NODES_AGAIN_NS);
         return STACK_PENDING;
     }
     if (v->state == SW_VERDICT_CRASH_LOOP)

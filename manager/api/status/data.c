@@ -6,6 +6,7 @@
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/record.h"
 
 #define WORK_OF_PLACE (4 * API_WORK_OBJECT)
 
@@ -26,17 +27,20 @@ static void set_name(json_t *item, const struct data_place *p)
     }
 }
 
-static void set_protection(json_t *item, const struct data_place *p)
+static void set_protection(json_t *item, const struct api *a, const struct data_place *p)
 {
+    const bool is_unknown =
+        p->kind == DATA_MOUNT_REPLICATED &&
+        unconfirmed_volume(api_unconfirmed(a), a->view, replicated_volume_find(a->view, p->volume));
     const bool excluded = p->backup != NULL && p->backup->excluded[0] != '\0';
     json_t *list = json_array();
 
-    if (p->has_standby)
+    if (p->has_standby && !is_unknown)
         (void)json_array_append_new(list, json_string("replication"));
     if (p->saved_ns != 0 && !excluded)
         (void)json_array_append_new(list, json_string("backup"));
     (void)json_object_set_new(item, "Protection", list);
-    api_put_text(item, "Replication", p->replication);
+    api_put_text(item, "Replication", is_unknown ? "unknown" : p->replication);
     api_put_time(item, "SavedAt", (uint64_t)p->saved_ns);
     api_put_flag(item, "BackupFailed", p->backup != NULL && p->backup->error[0] != '\0');
     api_put_flag(item, "BackupExcluded", excluded);
@@ -62,7 +66,7 @@ static void on_place(void *arg, const struct data_place *p)
                                                        : "unknown");
     api_put_flag(item, "Unchanged", p->unchanged);
     api_put_flag(item, "Ended", p->ended);
-    set_protection(item, p);
+    set_protection(item, ((struct writing *)arg)->list->a, p);
     api_list_add(((struct writing *)arg)->list, item);
 }
 

@@ -10,9 +10,10 @@
 size_t examine_task(const struct api *a, const struct view_task *t, int64_t since_ms,
                     struct sw_verdict *v)
 {
-    const struct sw_verdict_task in = verdict_input_examine(problem_monitor_failures(a->o.problems),
-                                                            t, &v->service, since_ms, sw_now_ns());
+    struct sw_verdict_task in = verdict_input_examine(problem_monitor_failures(a->o.problems), t,
+                                                      &v->service, since_ms, sw_now_ns());
 
+    in.node_is_ready &= !unconfirmed_node(api_unconfirmed(a), view_node_msg(t->node));
     sw_verdict_add(v, &in);
     return t->t->spec_version != t->service->s->spec_version ? (size_t)8 * API_WORK_OBJECT : 0;
 }
@@ -32,11 +33,12 @@ void examine_describe(const struct api *a, const struct sw_verdict *v, struct sw
 {
     const struct view_task *t = view_task(a->view, v->cause);
     const Swarm__V1__Node *node = t != NULL ? view_node_msg(t->node) : NULL;
+    const Swarm__V1__NodeState state = unconfirmed_node_state(api_unconfirmed(a), node);
     json_auto_t *task = examine_task_json(a, v->cause);
     const json_t *status = json_object_get(task, "Status");
     const struct sw_verdict_cause cause = { sw_json_text(status, "State"),
                                             sw_json_text(status, "Err"), node_hostname(node),
-                                            node != NULL ? node_state_name(node_state(node)) : "" };
+                                            node != NULL ? node_state_name(state) : "" };
 
     sw_verdict_describe(v, task != NULL ? &cause : NULL, out);
 }

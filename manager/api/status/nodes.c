@@ -54,13 +54,14 @@ static void compare_disk(struct status_nodes *s, const struct view_node *n,
 
 static void count_node(struct status_nodes *s, const struct api *a, const struct view_node *n)
 {
-    Swarm__V1__NodeState state = n->n->status != NULL ? n->n->status->state : STATE(UNKNOWN);
+    Swarm__V1__NodeState state = unconfirmed_node_state(api_unconfirmed(a), n->n);
     const Swarm__V1__NodeUsage *usage =
         a->o.node_usage != NULL ? a->o.node_usage(a->o.arg, n->o->key) : NULL;
 
     for (size_t i = 0; usage != NULL && i < usage->n_file_systems; i++)
         compare_disk(s, n, usage->file_systems[i]);
     s->total++;
+    s->unconfirmed += state != node_state(n->n);
     s->ready += state == STATE(READY);
     s->disconnected += state == STATE(DISCONNECTED);
     s->down += state == STATE(DOWN);
@@ -114,10 +115,11 @@ bool status_nodes_step(struct status_nodes *s, struct api_list *l)
         return true;
     }
     status_write_member(l, "Nodes",
-                        json_pack("{s:i,s:i,s:i,s:i,s:i,s:i,s:i}", "Total", s->total, "Ready",
+                        json_pack("{s:i,s:i,s:i,s:i,s:i,s:i,s:i,s:i}", "Total", s->total, "Ready",
                                   s->ready, "Disconnected", s->disconnected, "Down", s->down,
                                   "Unknown", s->total - s->ready - s->disconnected - s->down,
-                                  "Drained", s->drained, "Paused", s->paused));
+                                  "Unconfirmed", s->unconfirmed, "Drained", s->drained, "Paused",
+                                  s->paused));
     status_write_member(l, "Managers", managers_json(s, l->a));
     if (s->fullest_disk != NULL)
         status_write_member(l, "FullestDisk", sw_steal(s->fullest_disk));

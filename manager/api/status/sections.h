@@ -15,7 +15,7 @@
 /* ---- nodes.c: "Nodes", "Managers" and "FullestDisk" ---- */
 
 struct status_nodes {
-    int total, ready, disconnected, down, drained, paused;
+    int total, ready, disconnected, down, unconfirmed, drained, paused;
     int managers, reachable, joining;
     uint64_t leader; /* the key of its node */
     json_t *fullest_disk;
@@ -49,7 +49,7 @@ void status_services_fini(struct status_services *s);
 struct status_routes {
     struct view_cursor services;
     char *proxy_problem;
-    int total, working, stopped;
+    int total, working, stopped, unknown;
 };
 
 bool status_routes_step(struct status_routes *s, struct api_list *l);

@@ -77,10 +77,12 @@ static bool step_stacks(struct status_services *s, struct api_list *l)
     enum stack_state state;
 
     if (r == NULL) {
-        status_close_list(
-            l,
-            json_pack("{s:i,s:o*}", "Total", (int)json_object_size(s->stacks), "Survival",
-                      l->a->o.is_leader(l->a->o.arg) ? survival_json(&s->survival, l->a) : NULL));
+        const bool knows_nodes =
+            l->a->o.is_leader(l->a->o.arg) && !unconfirmed_any(api_unconfirmed(l->a), v);
+
+        status_close_list(l, json_pack("{s:i,s:o*}", "Total", (int)json_object_size(s->stacks),
+                                       "Survival",
+                                       knows_nodes ? survival_json(&s->survival, l->a) : NULL));
         return false;
     }
     s->stack = r->meta->key;
@@ -120,7 +122,8 @@ bool status_services_step(struct status_services *s, struct api_list *l)
     if (v != NULL) {
         stack_note_service(l->a->view, v->s, s->modified, &l->work);
         survival_add(&s->survival, l->a, v, &l->work);
-        health_begin(&s->health, problem_monitor_failures(l->a->o.problems), v);
+        health_begin(&s->health, problem_monitor_failures(l->a->o.problems), api_unconfirmed(l->a),
+                     v);
         view_cursor_open_tasks(&s->tasks, l->a->view, v->o->key);
         return true;
     }

@@ -12,6 +12,7 @@
 #include "manager/service/scheduler/inspect.h"
 #include "manager/service/scheduler/policy/move_plan.h"
 #include "manager/service/scheduler/spare_capacity.h"
+#include "manager/status/problems/verdict/unconfirmed.h"
 #include "manager/status/why/text.h"
 #include "manager/view/each.h"
 #include "manager/view/job/one_off.h"
@@ -238,7 +239,8 @@ static bool check_replicated(const struct check *c, const char *name)
     const struct view *v = c->a->view;
     const Swarm__V1__Resource *stored = resource_find(v, RESOURCE_REPLICATED_VOLUME, name);
     const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, name);
-    const char *state = record != NULL ? replicated_volume_state(v, record) : "pending";
+    const char *state =
+        record != NULL ? unconfirmed_volume_state(api_unconfirmed(c->a), v, record) : "pending";
     const int64_t ns = record == NULL ? 0
                                       : SW_MAX(saved_ns(c, record->config->primary, name),
                                                saved_ns(c, record->config->standby, name));

@@ -4,6 +4,7 @@
 #include "common/base/time.h"
 #include "common/rules/task_status.h"
 #include "manager/api/api_priv.h"
+#include "manager/status/problems/verdict/unconfirmed.h"
 #include "manager/status/why/text.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
@@ -71,15 +72,16 @@ static void add_comparison(json_t *o, const struct replicator *r,
         set_number(o, "DifferingBlocks", record->differing_blocks);
 }
 
-json_t *replicated_status_json(const struct view *v, struct replicator *r,
-                               const Swarm__V1__Resource *stored)
+json_t *replicated_status_json(const struct api *a, const Swarm__V1__Resource *stored)
 {
+    const struct view *v = a->view;
+    struct replicator *r = a->o.replicator;
     const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, stored);
     SW_CLEANUP(sw_strs_fini) struct sw_strs services = { 0 };
     json_t *o =
         json_pack("{s:s,s:s,s:s,s:b,s:b,s:[]}", "Name", stored->name, "ID", record->id, "State",
-                  replicated_volume_state(v, record), "Frozen", (int)record->frozen, "NearlyFull",
-                  record->nearly_full_ns != 0, "Services");
+                  unconfirmed_volume_state(api_unconfirmed(a), v, record), "Frozen",
+                  (int)record->frozen, "NearlyFull", record->nearly_full_ns != 0, "Services");
 
     set_number(o, "Size", record->size_bytes);
     api_put_flag(o, "Grows", record->grows);

@@ -7,10 +7,11 @@
 
 #include "manager/storage/replication/replicator.h"
 
-/** replicated_status_json() - the state of the volume @stored. Only the leader's @r knows its services,
+struct api;
+
+/** replicated_status_json() - the state of the volume @stored. Only the leader knows its services,
  * its usage and the progress of a resynchronization. */
-json_t *replicated_status_json(const struct view *v, struct replicator *r,
-                               const Swarm__V1__Resource *stored);
+json_t *replicated_status_json(const struct api *a, const Swarm__V1__Resource *stored);
 /** replicated_docker_json() - Docker's Volume object for @stored, without "Status". */
 json_t *replicated_docker_json(const struct view *v, const Swarm__V1__Resource *stored);
 /** replicated_orphan_json() - a state for the @copy on @node that belongs to no volume. */

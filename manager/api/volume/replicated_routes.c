@@ -61,8 +61,7 @@ static void on_list(struct http_request *req, void *arg)
     replicated_volume_each(stored, a->view)
     {
         if (is_listed(stored))
-            (void)json_array_append_new(list,
-                                        replicated_status_json(a->view, a->o.replicator, stored));
+            (void)json_array_append_new(list, replicated_status_json(a, stored));
     }
     add_orphans(a, list);
     if (http_query_bool(req, "unconverted", false))
@@ -90,15 +89,14 @@ static void on_status(struct http_request *req, void *arg)
     const Swarm__V1__Resource *stored = api_enter(a, req) ? find(a, req) : NULL;
 
     if (stored != NULL)
-        http_reply_json(req, 200, replicated_status_json(a->view, a->o.replicator, stored));
+        http_reply_json(req, 200, replicated_status_json(a, stored));
 }
 
 static json_t *volume_json(const struct api *a, const Swarm__V1__Resource *stored)
 {
     json_t *o = replicated_docker_json(a->view, stored);
 
-    (void)json_object_set_new(o, "Status",
-                              replicated_status_json(a->view, a->o.replicator, stored));
+    (void)json_object_set_new(o, "Status", replicated_status_json(a, stored));
     return o;
 }
 

@@ -8,6 +8,7 @@
 struct problem_monitor {
     struct view_observer observer;
     struct failures failures;
+    struct unconfirmed unconfirmed;
     struct problems *problems;
     json_t *list;
     int64_t leaderless_ms; /* since when there has been no leader; 0 if there is one */
@@ -58,6 +59,7 @@ void problem_monitor_free(struct problem_monitor *m)
     view_unobserve(&m->observer);
     problems_free(m->problems);
     failures_fini(&m->failures);
+    unconfirmed_fini(&m->unconfirmed);
     json_decref(m->list);
     sw_free(m);
 }
@@ -114,4 +116,9 @@ const struct problems *problem_monitor_search(const struct problem_monitor *m)
 const struct failures *problem_monitor_failures(const struct problem_monitor *m)
 {
     return &m->failures;
+}
+
+struct unconfirmed *problem_monitor_unconfirmed(struct problem_monitor *m)
+{
+    return &m->unconfirmed;
 }

@@ -7,6 +7,7 @@
 #define SWARM_MANAGER_STATUS_PROBLEMS_MONITOR_H
 
 #include "manager/status/problems/problems.h"
+#include "manager/status/problems/verdict/unconfirmed.h"
 
 struct problem_monitor; /* opaque */
 
@@ -34,5 +35,8 @@ json_t *problem_monitor_list(const struct problem_monitor *m);
 /** problem_monitor_search(), problem_monitor_failures() - its parts, borrowed. */
 const struct problems *problem_monitor_search(const struct problem_monitor *m);
 const struct failures *problem_monitor_failures(const struct problem_monitor *m);
+/** problem_monitor_unconfirmed() - the nodes that the readers show as unknown, borrowed. There are none until the owner of
+ * @m calls unconfirmed_begin(). They are no problem. */
+struct unconfirmed *problem_monitor_unconfirmed(struct problem_monitor *m);
 
 #endif

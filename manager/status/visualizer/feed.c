@@ -74,12 +74,14 @@ static json_t *object_json(const struct feed *f, enum view_kind kind, const void
         j = state_node(msg, present ? sw_map_get(&f->usage, view_meta(msg)->key) : NULL);
         if (present)
             backups_put(j, f->o.view, view_meta(msg)->key);
+        if (present && unconfirmed_node(f->verdicts.unconfirmed, msg))
+            state_put_unconfirmed(j);
         return j;
     }
     if (kind == VIEW_SERVICE) {
         j = state_service(f->o.view, msg);
         if (present) {
-            volumes_put(j, f->o.view, msg);
+            volumes_put(j, f->o.view, f->verdicts.unconfirmed, msg);
             verdicts_put(j, &f->verdicts, view_meta(msg)->key);
         }
         return j;
@@ -408,6 +410,14 @@ void feed_set_raft(struct feed *f, uint64_t self, uint64_t leader)
 void feed_set_unwritable(struct feed *f, int64_t since_ms, const char *error)
 {
     problems_set_unwritable(f->problems, since_ms, error);
+    f->o.changed(f->o.arg);
+}
+
+void feed_set_unconfirmed(struct feed *f, const struct unconfirmed *u)
+{
+    f->verdicts.unconfirmed = u;
+    verdicts_note_nodes(&f->verdicts);
+    f->overflow = true; /* it concerns nodes, services and volumes */
     f->o.changed(f->o.arg);
 }
 

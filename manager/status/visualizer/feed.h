@@ -65,6 +65,9 @@ void feed_free(struct feed *f);
 void feed_set_raft(struct feed *f, uint64_t self, uint64_t leader);
 /** feed_set_unwritable() - see problems_set_unwritable(). */
 void feed_set_unwritable(struct feed *f, int64_t since_ms, const char *error);
+struct unconfirmed;
+/** feed_set_unconfirmed() - show the nodes of @u, which is borrowed, as unknown. Call it again when they change. */
+void feed_set_unconfirmed(struct feed *f, const struct unconfirmed *u);
 /** feed_set_usage() - what a node uses now; told when it moved by a hundredth of what it has, or
  * when a file system has changed. @usage is copied. */
 void feed_set_usage(struct feed *f, const Swarm__V1__NodeUsage *usage);

@@ -105,6 +105,14 @@ json_t *state_node(const Swarm__V1__Node *n, const Swarm__V1__NodeUsage *used)
     return j;
 }
 
+void state_put_unconfirmed(json_t *node)
+{
+    text_put(node, "state", node_state_name(SWARM__V1__NODE_STATE__NODE_UNKNOWN), STATE_NAME_MAX);
+    text_put(node, "message", "it has not reported yet", STATE_ERROR_MAX);
+    state_put_int(node, "unconfirmed", 1);
+    (void)json_object_del(node, "since"); /* that of the stored state */
+}
+
 static json_t *ports_json(const Swarm__V1__Endpoint *e)
 {
     static const char *const protocols[] = { "tcp", "udp", "sctp" };

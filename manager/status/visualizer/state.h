@@ -35,7 +35,9 @@
 
 /* All return: json_decref(); NULL when memory is gone. */
 json_t *state_node(const Swarm__V1__Node *n,
-                   const Swarm__V1__NodeUsage *used);                    /* @used may be NULL */
+                   const Swarm__V1__NodeUsage *used); /* @used may be NULL */
+/** state_put_unconfirmed() - replace the stored state in @node, a result of state_node(), by "unknown". */
+void state_put_unconfirmed(json_t *node);
 json_t *state_stack(const struct view *v, const Swarm__V1__Resource *r); /* NULL if malformed */
 json_t *state_service(const struct view *v, const Swarm__V1__Service *s);
 /* @t may already have been deleted from @v. With @output, its last lines of output are included. */

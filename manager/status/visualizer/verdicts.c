@@ -67,6 +67,12 @@ void verdicts_note(struct verdicts *all, const struct view_change *c)
         all->due_ms = 1;
 }
 
+void verdicts_note_nodes(struct verdicts *all)
+{
+    all->nodes_changed = true;
+    all->due_ms = 1;
+}
+
 /* Return: true if all routes have begun or ceased to fail. */
 static bool update_proxy_problem(struct verdicts *all)
 {
@@ -141,7 +147,7 @@ bool verdicts_step(struct verdicts *all, int64_t now_ms)
                 all->has_skipped = true;
                 continue;
             }
-            health_begin(&all->scan, all->failures, s);
+            health_begin(&all->scan, all->failures, all->unconfirmed, s);
             view_cursor_open_tasks(&all->tasks, v, key);
         } else if ((t = view_as_task(view_cursor_next(&all->tasks))) != NULL &&
                    t->service != NULL) {
@@ -172,6 +178,7 @@ void verdicts_reset(struct verdicts *all)
 {
     verdicts_fini(all);
     *all = (struct verdicts){ .failures = all->failures,
+                              .unconfirmed = all->unconfirmed,
                               .changed = all->changed,
                               .arg = all->arg,
                               .nodes_changed = true,

@@ -13,6 +13,7 @@
 
 struct verdicts { /* set the first members, zero the rest, and call verdicts_reset() */
     const struct failures *failures;              /* borrowed, with their view */
+    const struct unconfirmed *unconfirmed;        /* borrowed; may be NULL */
     void (*changed)(void *arg, uint64_t service); /* verdicts_put() has a new result */
     void *arg;
     int64_t due_ms; /* when verdicts_step() is needed; 0: not before a change */
@@ -31,6 +32,8 @@ struct verdicts { /* set the first members, zero the rest, and call verdicts_res
 void verdicts_reset(struct verdicts *all);
 /** verdicts_note() - look at one applied change of any kind. */
 void verdicts_note(struct verdicts *all, const struct view_change *c);
+/** verdicts_note_nodes() - the unconfirmed nodes have changed. */
+void verdicts_note_nodes(struct verdicts *all);
 /** verdicts_mark() - examine the service with @key again, if it exists. */
 void verdicts_mark(struct verdicts *all, uint64_t key);
 /** verdicts_step() - do one slice, after the failures have been recounted. Return: true if more remain. */

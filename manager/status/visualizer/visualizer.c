@@ -467,6 +467,12 @@ void visualizer_set_unwritable(struct visualizer *v, int64_t since_ms, const cha
         feed_set_unwritable(v->feed, since_ms, error);
 }
 
+void visualizer_set_unconfirmed(struct visualizer *v, const struct unconfirmed *u)
+{
+    if (v != NULL)
+        feed_set_unconfirmed(v->feed, u);
+}
+
 void visualizer_set_usage(struct visualizer *v, const Swarm__V1__NodeUsage *usage)
 {
     if (v != NULL)

@@ -79,6 +79,9 @@ void visualizer_keep_history(struct visualizer *v, const struct visualizer_stora
 void visualizer_set_raft(struct visualizer *v, uint64_t self, uint64_t leader);
 /** visualizer_set_unwritable() - see problems_set_unwritable(). NULL is fine. */
 void visualizer_set_unwritable(struct visualizer *v, int64_t since_ms, const char *error);
+struct unconfirmed;
+/** visualizer_set_unconfirmed() - see feed_set_unconfirmed(). @v may be NULL. */
+void visualizer_set_unconfirmed(struct visualizer *v, const struct unconfirmed *u);
 /** visualizer_set_usage() - what a node uses; @usage is copied. @v may be NULL. */
 void visualizer_set_usage(struct visualizer *v, const Swarm__V1__NodeUsage *usage);
 /** visualizer_port() - the TCP port; 0 if it listens only on its Unix socket. */

@@ -70,8 +70,8 @@ static void add_current(json_t *list, const struct view *v, const Swarm__V1__Ser
     }
 }
 
-static void add_replicated(json_t *list, const struct view *v, const Swarm__V1__Service *s,
-                           const Swarm__V1__Mount *m)
+static void add_replicated(json_t *list, const struct view *v, const struct unconfirmed *u,
+                           const Swarm__V1__Service *s, const Swarm__V1__Mount *m)
 {
     const struct view_object *o = view_object(v, s->meta->key);
     unsigned slots = strstr(m->source, ".Slot") != NULL ? VOLUMES_SLOTS_MAX : 1;
@@ -85,7 +85,8 @@ static void add_replicated(json_t *list, const struct view *v, const Swarm__V1__
 
         if (record == NULL)
             continue;
-        volume = json_pack("{s:s,s:s}", "name", name, "state", replicated_volume_state(v, record));
+        volume =
+            json_pack("{s:s,s:s}", "name", name, "state", unconfirmed_volume_state(u, v, record));
         text_put(volume, "hostname", record->primary_hostname, STATE_NAME_MAX);
         state_put_int(volume, "node", (int64_t)record->config->primary);
         state_put_int(volume, "standby", (int64_t)record->config->standby);
@@ -93,7 +94,8 @@ static void add_replicated(json_t *list, const struct view *v, const Swarm__V1__
     }
 }
 
-void volumes_put(json_t *service, const struct view *v, const Swarm__V1__Service *s)
+void volumes_put(json_t *service, const struct view *v, const struct unconfirmed *u,
+                 const Swarm__V1__Service *s)
 {
     const Swarm__V1__ContainerSpec *c =
         s->spec != NULL && s->spec->task != NULL ? s->spec->task->container : NULL;
@@ -105,7 +107,7 @@ void volumes_put(json_t *service, const struct view *v, const Swarm__V1__Service
     add_current(list, v, s);
     for (size_t i = 0; i < c->n_mounts && has_room(list); i++) {
         if (c->mounts[i]->replicated)
-            add_replicated(list, v, s, c->mounts[i]);
+            add_replicated(list, v, u, s, c->mounts[i]);
         else if (s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL &&
                  is_local_volume(c->mounts[i]))
             add_once(list, c->mounts[i]->source, 0, NULL, false);

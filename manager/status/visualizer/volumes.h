@@ -8,6 +8,7 @@
 
 #include <jansson.h>
 
+#include "manager/status/problems/verdict/unconfirmed.h"
 #include "manager/view/view.h"
 
 #define VOLUMES_SLOTS_MAX 64 /* that are looked up for one service */
@@ -17,8 +18,10 @@
  * element has "name", "node" (a key) and "hostname", which outlives the node. A global service has
  * its volumes on every node, so its elements have only "name". "lost" is 1 if the node was
  * removed or no longer has the volume. A replicated volume also has "state" and "standby" (a key), and
- * its "node" is the primary. A folder of the host has no "name", because not every viewer may see its path. */
-void volumes_put(json_t *service, const struct view *v, const Swarm__V1__Service *s);
+ * its "node" is the primary. A folder of the host has no "name", because not every viewer may see its path.
+ * @u may be NULL. */
+void volumes_put(json_t *service, const struct view *v, const struct unconfirmed *u,
+                 const Swarm__V1__Service *s);
 
 /** volumes_visit_services() - call @visit with the name of each service whose "volumes" depend on
  * @record, which may be NULL. A name may repeat, and its service need not exist. */

@@ -11,12 +11,14 @@
 #include "manager/status/problems/verdict/input.h"
 #include "manager/status/problems/verdict/route_state.h"
 #include "manager/status/problems/waits.h"
+#include "manager/view/predicates.h"
 
 void health_begin(struct health_scan *h, const struct failures *failures,
-                  const struct view_service *service)
+                  const struct unconfirmed *unconfirmed, const struct view_service *service)
 {
     health_fini(h);
     h->failures = failures;
+    h->unconfirmed = unconfirmed;
     h->verdict.service = verdict_input_service(service->s);
 }
 
@@ -37,7 +39,8 @@ void health_add(struct health_scan *h, const struct view_task *t, int64_t now_ms
             waits_has_reason(t->t) &&
             problem_has_come(waits_due_ms(h->failures->view, t->t, now_ms), now_ms, &h->due_ms);
     } else if (in.phase == SW_PHASE_RUNNING) {
-        h->has_unknown |= !in.node_is_ready;
+        h->has_unknown |=
+            !in.node_is_ready || unconfirmed_node(h->unconfirmed, view_node_msg(t->node));
         if (in.failures >= SW_LOOP_FAILURES && in.uptime_ns < SW_LOOP_UPTIME_NS) {
             h->unproven++;
             problem_note_due(&h->due_ms,

@@ -4,7 +4,7 @@
 /**
  * @typedef {{key: number, id: string, name?: string, role: string, raft?: string, availability: string,
  *   state: string, message?: string, addr?: string, since?: number, cpus?: number, memory?: number,
- *   usedCpus?: number, usedMemory?: number, disks?: import('./disks.js').Disk[],
+ *   unconfirmed?: number, usedCpus?: number, usedMemory?: number, disks?: import('./disks.js').Disk[],
  *   backups?: import('./backups.js').Backup[]}} Node
  * @typedef {{key: number, id: string, name?: string, mode: string, replicas?: number, image?: string,
  *   ports?: string[], update?: string, updateMessage?: string, specs?: number[], stopped?: number,

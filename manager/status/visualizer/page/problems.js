@@ -125,14 +125,16 @@ function drawVerdict(scene) {
   const { model } = scene, healths = scene.services.map(s => scene.health(s));
   const worst = HEALTHS.filter(health => healths.includes(health)).pop();
   const deploys = [...model.stacks.values()].filter(s => !['done', 'withdrawn', 'failed'].includes(s.state)).length;
+  const unknown = [...model.nodes.values()].filter(n => n.unconfirmed).length;
   // As in "swarm status", a pending condition is no problem.
   const all = sorted(scene), problems = all.filter(p => !p.until), recovered = problems.filter(p => scene.hasRecovered(p)).length;
   const [health, text] = scene.blind || !model.leader ? ['unknown', 'State unknown']
     : worst && !isSettled(worst) && (hasFailed(worst) || !problems.length)
       ? [worst, `${plural(healths.filter(one => one === worst).length, 'service')} ${worst}`]
       : problems.length ? ['degraded', dotted(plural(problems.length, 'problem'), recovered && `${plural(recovered, 'service')} running again`)]
-        : all.length ? ['starting', plural(all.length, 'pending condition')]
-          : deploys ? ['updating', `${plural(deploys, 'deploy')} in progress`] : ['working', 'No problems'];
+        : unknown ? ['unknown', `${plural(unknown, 'node')} unknown`]
+          : all.length ? ['starting', plural(all.length, 'pending condition')]
+            : deploys ? ['updating', `${plural(deploys, 'deploy')} in progress`] : ['working', 'No problems'];
   // A past state may be from a time whose problems were not recorded.
   fill('verdict', !model.moment && h('b', `health is-${health}`, mark(health), text));
 }

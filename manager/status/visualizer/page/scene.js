@@ -129,8 +129,9 @@ export class Scene {
     // Until a new attempt is scheduled, it is drawn under the node of the previous one.
     const node = task.node || (!task.error && attempts[1]?.node) || 0;
     let phase = phaseOf(task), state = phase === 'stopping' ? phase : stateOf(task), error = task.error;
-    if (!ENDED.has(task.state) && (this.blind || this.isAway(task))) {
-      phase = this.blind ? 'unknown' : 'lost';
+    const isUnknown = this.blind || this.model.nodes.get(task.node || 0)?.unconfirmed;
+    if (!ENDED.has(task.state) && (isUnknown || this.isAway(task))) {
+      phase = isUnknown ? 'unknown' : 'lost';
       state = `was ${task.state}`;
     } else if (loop) {
       phase = 'restarting';

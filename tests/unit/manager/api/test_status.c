@@ -179,8 +179,8 @@ static void quorum_counts_only_voters_and_is_unknown_without_a_leader(void **sta
         (void)add_node(i == 1 ? "first" : "other", i);
     model_node_state(&f.m, add_node("worker", 0), NODE_STATE(DOWN));
     t.reachability[4] = "unknown";
-    expect("Nodes",
-           "{'Disconnected':0,'Down':1,'Drained':0,'Paused':0,'Ready':4,'Total':5,'Unknown':0}");
+    expect("Nodes", "{'Disconnected':0,'Down':1,'Drained':0,'Paused':0,'Ready':4,'Total':5,"
+                    "'Unconfirmed':0,'Unknown':0}");
     expect("Managers",
            "{'Joining':1,'Leader':'first','MayFail':1,'Quorum':2,'Reachable':3,'Total':4}");
     t.reachability[4] = "unreachable";
@@ -433,6 +433,36 @@ static void add_replicated(struct txn *x, const char *name, uint64_t node, bool 
     config.proven = true;
     record.config = &config;
     (void)resource_create(x, RESOURCE_REPLICATED_VOLUME, name, &record);
+}
+
+static void node_that_has_not_reported_since_the_start_is_unknown(void **)
+{
+    struct unconfirmed *u = problem_monitor_unconfirmed(t.problems);
+    const uint64_t silent = add_node("node1", 1);
+    struct txn *x = model_begin(&f.m);
+
+    add_replicated(x, "rows", silent, true);
+    model_commit(&f.m, x);
+    (void)model_create(&f.m, VIEW_SERVICE, build_service("web", 1));
+    model_run(&f.m);
+    unconfirmed_begin(u);
+    assert_true(unconfirmed_confirm(u, add_node("node2", 0)));
+
+    expect("Nodes", "{'Disconnected':0,'Down':0,'Drained':0,'Paused':0,'Ready':1,'Total':2,"
+                    "'Unconfirmed':1,'Unknown':1}");
+    expect("Services", "{'Converged':0,'Jobs':0,'Stopped':0,'Total':1,'Unconverged':["
+                       "{'DesiredTasks':1,'Health':'unknown','Name':'web','RunningTasks':1}]}");
+    expect("Data", "{'IncompleteNodes':[],'Items':[{'Content':'unknown','Name':'rows',"
+                   "'Protection':[],'Replication':'unknown','Services':[],'Type':'volume'}]}");
+    get_verdict(f.m.now_ns);
+    assert_string_equal(json_string_value(json_object_get(t.status, "Reason")),
+                        "0 of 1 tasks running (the state of node node1 is unknown)");
+
+    assert_true(unconfirmed_confirm(u, silent));
+    expect("Services", "{'Converged':1,'Jobs':0,'Stopped':0,'Total':1,'Unconverged':[]}");
+    expect("Data", "{'IncompleteNodes':[],'Items':[{'Content':'unknown','Name':'rows',"
+                   "'Protection':['replication'],'Replication':'protected','Services':[],"
+                   "'Type':'volume'}]}");
 }
 
 static void each_volume_is_listed_with_what_protects_it(void **state)
@@ -860,6 +890,7 @@ int main(void)
         TEST(drain_is_complete_when_the_replacements_run),
         TEST(replica_of_a_global_service_is_selected_by_its_node),
         TEST(many_tasks_are_counted_over_several_turns),
+        TEST(node_that_has_not_reported_since_the_start_is_unknown),
         TEST(each_volume_is_listed_with_what_protects_it),
         TEST(unreported_mounts_are_listed_from_the_tasks_as_unknown),
         TEST(reported_mounts_are_listed_with_their_content),

@@ -74,7 +74,7 @@ static unsigned scrape(void)
     struct cluster_report r;
 
     sw_buf_clear(&text);
-    cluster_report_init(&r, m.view, tally, m.now_ns);
+    cluster_report_init(&r, m.view, tally, NULL, m.now_ns);
     return finish(&r);
 }
 
@@ -227,7 +227,7 @@ static void name_that_is_used_again_during_a_scrape_appears_once(void **state)
     struct cluster_report r;
 
     (void)state;
-    cluster_report_init(&r, m.view, tally, m.now_ns);
+    cluster_report_init(&r, m.view, tally, NULL, m.now_ns);
     while (strstr(sw_buf_str(&text), "service=\"web\"") == NULL)
         assert_int_equal(cluster_report_step(&r, &text), CLUSTER_REPORT_MORE);
     model_delete(&m, web);

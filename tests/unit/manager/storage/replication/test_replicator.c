@@ -188,7 +188,7 @@ static void visualizer_gets_both_nodes_and_the_state(void **state)
                   "hostname", "n0", "node", (int)w.nodes[0].key, "standby", (int)w.nodes[1].key);
 
     (void)state;
-    volumes_put(shown, w.m.view, view_service(w.m.view, db)->s);
+    volumes_put(shown, w.m.view, NULL, view_service(w.m.view, db)->s);
     assert_true(json_equal(shown, expected));
 }
 
