@@ -161,6 +161,9 @@ enum build_step_state {
     STEP_FAILED,
 };
 
+/* The bytes of an error message that the command of a failed RUN and its cause may take together. */
+constexpr int BUILD_COMMAND_SHOWN = 400;
+
 struct build_step {    /* all borrowed */
     unsigned id;       /* from 1, in the order in which steps are first reported */
     const char *stage; /* its name; "stage-0" if unnamed; "" in a single-stage build */
@@ -176,6 +179,8 @@ struct build_step {    /* all borrowed */
     const struct sw_err *err; /* STEP_FAILED */
     const char *command;      /* STEP_FAILED: the command that exited with @code, or NULL */
     int code;
+    const char
+        *cause; /* with @command: what to append to the code, such as " (out of memory)", or "" */
 };
 
 /* Requests from the engine to the front end. */

@@ -160,6 +160,19 @@ static void on_output(void *arg, int stream, const void *p, size_t len)
     w->b->events->output(w->b->arg, w->report.id, stream, p, len);
 }
 
+/* The exit code does not show it: if the OOM killer picks a child, the command may exit with any code. */
+static const char *cause_of_failure(const struct stage_work *w)
+{
+    const struct sw_list *builds = &w->b->all->list;
+
+    if (!run_has_oom_kill(w->run))
+        return "";
+    if (builds->next == builds->prev)
+        return " (out of memory)";
+    return " (out of memory while other builds were running; COMPOSE_PARALLEL_LIMIT=1 builds a "
+           "project's images one at a time)";
+}
+
 static void on_ran(void *arg, int code, const struct sw_err *err)
 {
     struct stage_work *w = arg;
@@ -169,8 +182,12 @@ static void on_ran(void *arg, int code, const struct sw_err *err)
     if (err != NULL) {
         stage_fail(w, err, 0);
     } else if (code != 0) {
+        const char *cause = cause_of_failure(w);
+
         (void)sw_err_set(&failed, SW_E_INTERNAL,
-                         "The command '%.400s' returned a non-zero code: %d", command, code);
+                         "The command '%.*s' returned a non-zero code: %d%s",
+                         BUILD_COMMAND_SHOWN - (int)strlen(cause), command, code, cause);
+        w->report.cause = cause;
         end_run(w, true);
         stage_fail(w, &failed, code);
     } else {

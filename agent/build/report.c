@@ -91,6 +91,8 @@ void stage_fail(struct stage_work *w, const struct sw_err *err, int code)
     report->err = &copy;
     report->command = command;
     report->code = code;
+    if (report->cause == NULL)
+        report->cause = "";
     if (report->id != 0)
         w->b->events->step(w->b->arg, report, STEP_FAILED);
     build_fail(w->b, &copy, code);

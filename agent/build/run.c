@@ -30,7 +30,7 @@ struct run {
     struct run_files files;
     struct sw_turn turn; /* defers ctr_files_ready() to the next loop iteration */
     int code;
-    bool exited, reported, ending, removing;
+    bool exited, oom_killed, reported, ending, removing;
 };
 
 int run_files_add(struct run_files *f, const struct container_file *file, struct sw_err *err)
@@ -163,6 +163,7 @@ static void on_container_exit(void *arg, const struct container_exit *exit)
 
     r->exited = true;
     r->code = exit->code;
+    r->oom_killed = exit->oom_killed;
     report_done(r, NULL);
 }
 
@@ -226,6 +227,11 @@ char *run_layer(const struct run *r)
     SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(r->ctr);
 
     return sw_asprintf("%s/upper", bundle);
+}
+
+bool run_has_oom_kill(const struct run *r)
+{
+    return r->oom_killed;
 }
 
 void run_end(struct run *r)

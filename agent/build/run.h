@@ -50,6 +50,8 @@ void run_start(struct run **out, const struct run_options *o, const struct run_e
 /** run_layer() - the path of the container's upper directory.
  * Return: a string for sw_free(). */
 char *run_layer(const struct run *r);
+/** run_has_oom_kill() - after done(), whether the OOM killer has killed a process of the command. */
+bool run_has_oom_kill(const struct run *r);
 void run_pause(struct run *r, bool pause); /* pauses output() */
 /** run_end() - stop the container if necessary and remove it. No further event is delivered. */
 void run_end(struct run *r);

@@ -7,7 +7,7 @@ import tarfile
 
 import pytest
 
-from helpers.cli import SWARM
+from helpers.cli import SWARM, swarm
 from helpers.lab import ApiError, make_lab, wait_for
 from helpers.third_party import find_version2
 
@@ -278,6 +278,16 @@ def test_build_options_apply_to_run_steps(lab, context):
                 "--memory", "64m", "--shm-size", "1m").stdout.splitlines()
     assert "eth0" not in out and "10.9.8.7\tprinter" in out and "67108864" in out
     assert ["shm", "1024"] in [line.split()[:2] for line in out]
+
+
+@pytest.mark.parametrize("version, text", [(1, "non-zero code: 137"), (2, "exit code: 137")])
+def test_oom_kill_of_a_run_step_is_named(lab, context, version, text):
+    def failure(command):
+        (context / "Dockerfile").write_text(f"FROM busybox:1\nRUN {command}\n")
+        return swarm(lab, "build", "--memory", "16m", "--memory-swap", "16m", str(context), fails=True,
+                     env={"DOCKER_BUILDKIT": str(version - 1)}).stderr
+    assert f"{text} (out of memory)" in failure("dd if=/dev/zero of=/dev/null bs=64M count=1; exit")
+    assert "out of memory" not in failure("exit 137")
 
 
 def test_bind_cache_and_tmpfs_mounts_of_run_steps(lab, context):

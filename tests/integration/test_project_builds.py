@@ -141,6 +141,16 @@ def test_independent_builds_run_together(lab: Lab, tmp_path: Path) -> None:
     assert "[b 2/2] RUN" in said and "\nbroken\n" in said and "compose.yaml:3: " in said
 
 
+def test_parallel_limit_holds(lab: Lab, tmp_path: Path) -> None:
+    alone = "FROM busybox:1\nRUN --mount=type=cache,target=/alone : %s; mkdir /alone/x && sleep 0.5 && rmdir /alone/x\n"
+    files = {f"{name}/Dockerfile": alone % name for name in "abc"}
+    p = Project(lab, tmp_path, "limited", {".env": "COMPOSE_PARALLEL_LIMIT=few\n", **files},
+                a="build: a", b="build: b", c="build: c")
+    assert 'COMPOSE_PARALLEL_LIMIT is "few"' in p.deploy(fails=True)
+    write(tmp_path, {".env": "COMPOSE_PARALLEL_LIMIT=1\n"})
+    assert p.built() == ["a", "b", "c"]
+
+
 def test_cycle_and_unknown_service_are_refused(lab: Lab, tmp_path: Path) -> None:
     files = {"a/Dockerfile": "FROM two\n", "b/Dockerfile": "FROM busybox:1\nCOPY --from=first /a /\n"}
     p = Project(lab, tmp_path, "cycle", files, a="build: a",

@@ -233,8 +233,9 @@ static void on_failed(struct solve *s, const struct build_step *step)
     s->why = *step->err;
     if (step->command != NULL)
         (void)sw_err_set(&s->why, step->err->code,
-                         "process \"%.400s\" did not complete successfully: exit code: %d",
-                         step->command, step->code);
+                         "process \"%.*s\" did not complete successfully: exit code: %d%s",
+                         BUILD_COMMAND_SHOWN - (int)strlen(step->cause), step->command, step->code,
+                         step->cause);
     status_end(s->status, step->id, false, s->why.msg);
 }
 

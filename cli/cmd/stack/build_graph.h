@@ -31,6 +31,8 @@ struct build_graph {
     size_t n;
     json_t *tags; /* tag -> index in @v */
     json_t *sums; /* for listing_read() */
+    size_t
+        parallel_limit; /* COMPOSE_PARALLEL_LIMIT: how many builds may run at once; 0: no limit */
 
     /* While @is_reading, the thread @reader owns @sums and the nodes' @files, and their other JSON must not change. */
     pthread_t reader;

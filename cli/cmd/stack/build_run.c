@@ -10,6 +10,7 @@
 #include "cli/project/build_inputs.h"
 #include "cli/project/path.h"
 #include "cli/spec/imageref.h"
+#include "common/base/macro.h"
 #include "common/dockerfile/dockerfile.h"
 #include "common/io/file.h"
 #include "common/rules/image_ref.h"
@@ -217,6 +218,8 @@ int build_graph_run(struct deploy *d, struct build_graph *g, struct sw_err *err)
 {
     SW_CLEANUP(runs_fini)
     struct runs all = { d, g, NULL, cli_alloc((g->n + 1) * sizeof(*all.v)), 0 };
+    const size_t most =
+        g->parallel_limit != 0 ? SW_MIN(g->parallel_limit, (size_t)RUNNING_MAX) : RUNNING_MAX;
     size_t running = 0;
 
     for (struct build_node *n = g->v; n < g->v + g->n; n++) {
@@ -226,7 +229,7 @@ int build_graph_run(struct deploy *d, struct build_graph *g, struct sw_err *err)
     if (all.n > 0 && solver_new(&all.solver, err) < 0)
         return err->code;
     for (size_t ended = 0; ended < all.n; ended++, running--) {
-        for (struct run *r; running < RUNNING_MAX && (r = next_run(&all, running == 0)) != NULL;
+        for (struct run *r; running < most && (r = next_run(&all, running == 0)) != NULL;
              running++) {
             if (start(&all, r, err) < 0)
                 return stack_place(d, "service", r->node->service, err);

@@ -14,6 +14,7 @@
 #include "cli/spec/imageref.h"
 #include "cli/spec/platform.h"
 #include "cli/stackfile/adapt.h"
+#include "common/base/parse.h"
 #include "common/rules/service/project_labels.h"
 
 #define IMAGE     "TaskTemplate.ContainerSpec.Image"
@@ -133,6 +134,22 @@ static int read_build(const struct compose *c, struct stack_files *files, const 
     return 0;
 }
 
+/* As in Compose, -1 means no limit. */
+static size_t read_parallel_limit(struct deploy *d, struct stack_files *files)
+{
+    const struct compose_world world = stack_files_world(files);
+    const char *text = world.getenv(world.arg, "COMPOSE_PARALLEL_LIMIT");
+    uint64_t limit = 0;
+
+    if (text != nullptr && *text != '\0' && strcmp(text, "-1") != 0 &&
+        sw_uint_parse(text, SIZE_MAX, &limit) < 0)
+        stack_refuse(d,
+                     "COMPOSE_PARALLEL_LIMIT is \"%.40s\", which is not a number of builds\n"
+                     "  Set it to 1 to build one image at a time, or to -1 for no limit.",
+                     text);
+    return (size_t)limit;
+}
+
 int stack_read_builds(struct deploy *d, const struct compose *c, struct stack_files *files,
                       struct sw_err *err)
 {
@@ -157,6 +174,8 @@ int stack_read_builds(struct deploy *d, const struct compose *c, struct stack_fi
                             json_null());
     }
     d->graph = build_graph_new(d);
+    if (json_object_size(d->builds) > 0)
+        d->graph->parallel_limit = read_parallel_limit(d, files);
     return 0;
 }
 
