@@ -120,7 +120,7 @@ static void on_build_cache(void *arg, json_t *list)
 
 /* ---- the request ---- */
 
-/* A layer that several images share is counted once. */
+/* A layer that several images share is counted once. One that only build steps have is counted in the build cache. */
 static json_int_t layers_bytes(const struct agent_api *a)
 {
     struct sw_map seen;
@@ -130,13 +130,13 @@ static json_int_t layers_bytes(const struct agent_api *a)
     for (size_t i = 0; i < image_count(a->images); i++) {
         const struct image *img = image_at(a->images, i);
 
-        for (size_t k = 0; k < img->n_layers; k++) {
+        for (size_t k = 0; !image_is_step(img) && k < img->n_layers; k++) {
             struct image_layer *l = &img->layers[k];
 
-            if (sw_strmap_get(&seen, l->diff_id) != NULL)
+            if (sw_strmap_get(&seen, l->digest) != NULL)
                 continue;
-            sw_strmap_set(&seen, l->diff_id, l);
-            sum += l->disk_size;
+            sw_strmap_set(&seen, l->digest, l);
+            sum += image_layer_stored_bytes(l);
         }
     }
     sw_map_fini(&seen);

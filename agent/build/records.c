@@ -42,15 +42,15 @@ static void add_step(struct records *rs, const struct builds *all, const struct 
     memcpy(r->image, img->id, sizeof(r->image));
     for (size_t i = 0; i < img->n_layers; i++) {
         const struct image_layer *l = &img->layers[i];
-        uintptr_t at = (uintptr_t)sw_strmap_get(&rs->layers, l->diff_id);
-        bool stays = sw_strmap_get(&rs->named, l->diff_id) != NULL;
+        uintptr_t at = (uintptr_t)sw_strmap_get(&rs->layers, l->digest);
+        bool stays = sw_strmap_get(&rs->named, l->digest) != NULL;
 
         has_more = has_more || (!stays && at != ELSEWHERE);
         r->r.shared = r->r.shared || stays;
         if (at != 0)
             continue;
-        sw_strmap_set(&rs->layers, l->diff_id, (void *)(uintptr_t)rs->n);
-        *(stays ? &named : &r->r.bytes) += l->disk_size;
+        sw_strmap_set(&rs->layers, l->digest, (void *)(uintptr_t)rs->n);
+        *(stays ? &named : &r->r.bytes) += image_layer_stored_bytes(l);
     }
     if (has_more)
         r->r.shared = false; /* removing it lets lower layers be freed */
@@ -78,7 +78,7 @@ static void add_folder(struct records *rs, const struct builds *all, const char 
 static void use_lower(struct records *rs, const struct record *r)
 {
     for (size_t i = 0; r->img != NULL && i < r->img->n_layers; i++) {
-        uintptr_t at = (uintptr_t)sw_strmap_get(&rs->layers, r->img->layers[i].diff_id);
+        uintptr_t at = (uintptr_t)sw_strmap_get(&rs->layers, r->img->layers[i].digest);
         struct build_record *lower = at != 0 && at != ELSEWHERE ? &rs->v[at - 1].r : NULL;
 
         if (lower != NULL && lower->used_ns < r->r.used_ns)
@@ -116,7 +116,7 @@ void records_make(const struct builds *all, const struct uses *uses, const struc
         const struct image *img = image_at(all->o.images, i);
 
         for (size_t k = 0; !image_is_step(img) && k < img->n_layers; k++)
-            sw_strmap_set(img->step != NULL ? &rs->named : &rs->layers, img->layers[k].diff_id,
+            sw_strmap_set(img->step != NULL ? &rs->named : &rs->layers, img->layers[k].digest,
                           (void *)ELSEWHERE);
     }
     for (size_t i = n; i-- > 0;) { /* oldest first, so a layer is charged to its creator */

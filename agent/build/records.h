@@ -21,8 +21,8 @@ struct records {
     struct record *v;
     size_t n;
     struct sw_map uses;   /* by key */
-    struct sw_map layers; /* diff ID -> the record that created the layer, or ELSEWHERE */
-    struct sw_map named;  /* diff IDs of built images that have a tag */
+    struct sw_map layers; /* blob digest -> the record that created the layer, or ELSEWHERE */
+    struct sw_map named;  /* those of built images that have a tag */
 };
 
 /** records_make() - @uses and @folders ("/NAME" of each cache mount) are borrowed until

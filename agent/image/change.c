@@ -153,7 +153,7 @@ static void drop(struct image_store *s, struct image *img, struct image_removed 
     for (size_t i = img->n_layers; i-- > 0;) {
         if (layer_is_shared(s, img, img->layers[i].digest))
             continue;
-        out->bytes += img->layers[i].disk_size;
+        out->bytes += image_layer_stored_bytes(&img->layers[i]);
         sw_strs_add(&out->deleted, img->layers[i].diff_id);
     }
     store_emit_on_commit(s, img, "delete", NULL, img->id);

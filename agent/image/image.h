@@ -124,6 +124,9 @@ const struct image *image_at(const struct image_store *s, size_t i); /* newest f
 [[nodiscard]] int image_find(const struct image_store *s, const char *what,
                              const struct image **out, struct sw_err *err);
 uint64_t image_size(const struct image *img); /* unpacked, all layers */
+/** image_layer_stored_bytes() - what @l takes in the store, which has it twice: as its blob, and unpacked. Both are
+ * named by @l->digest, so layers with the same one take that only once. */
+uint64_t image_layer_stored_bytes(const struct image_layer *l);
 /** image_by_step() - the newest image with the build cache key @key, or NULL. */
 const struct image *image_by_step(const struct image_store *s, const char *key);
 /** image_is_used() - whether a container uses the image. */

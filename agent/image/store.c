@@ -64,6 +64,11 @@ uint64_t image_size(const struct image *img)
     return sum;
 }
 
+uint64_t image_layer_stored_bytes(const struct image_layer *l)
+{
+    return l->size + l->disk_size;
+}
+
 bool image_is_built(const struct image *img)
 {
     return img->result || img->peer_built;

@@ -240,7 +240,7 @@ def kept(lab):
 
 def test_build_cache_evicts_least_recently_used_entries(lab, context):
     def write(name):
-        text = (f"FROM busybox:1 AS big\nRUN dd if=/dev/zero of=/{name} bs=1M count=12\n"
+        text = (f"FROM busybox:1 AS big\nRUN dd if=/dev/zero of=/{name} bs=1M count=6\n"
                 f"RUN echo {name}; cat /proc/sys/kernel/random/uuid > /small\n"
                 "FROM busybox:1\nCOPY --from=big /small /\n")
         return build(lab, context, text, "-q").stdout.strip()
@@ -251,6 +251,23 @@ def test_build_cache_evicts_least_recently_used_entries(lab, context):
     wait_for("room", lambda: sum(r["Size"] for r in kept(lab)) < 30 << 20)
     assert write("one") == first
     assert write("two") != second
+
+
+def test_disk_usage_counts_both_copies_of_a_layer(lab, context):
+    def counted():
+        df = lab.api("GET", "/system/df")
+        return df["LayersSize"], sum(r["Size"] for r in df["BuildCache"] if not r["Shared"])
+
+    def on_disk():
+        root = lab.api("GET", "/info")["DockerRootDir"]
+        return int(lab.run("exec", 1, "--", "du", "-sb", f"{root}/image", check=False).split()[-2])
+    lab.docker("builder", "prune", "-af")
+    images, cache = counted()
+    text = (f"FROM busybox:1 AS tools\nRUN head -c {2 << 20} /dev/urandom >/tool; touch /small\n"
+            f"FROM busybox:1\nCOPY --from=tools /small /\nRUN head -c {3 << 20} /dev/urandom >/large\n")
+    build(lab, context, text, "-t", "counted:1")
+    assert (counted()[0] - images) >> 20 == 6 and (counted()[1] - cache) >> 20 == 4
+    wait_for("the removal of the pruned layers", lambda: abs(on_disk() - sum(counted())) < 2 << 20)
 
 
 def test_private_and_locked_cache_mounts_are_not_shared(lab, context):

@@ -430,17 +430,17 @@ def test_prune_stops_at_its_limits(lab, buildx):
         records = lab.api("GET", "/system/df?type=build-cache")["BuildCache"]
         return "".join(sorted(r["Description"][-1] for r in records if "bs=1M" in r["Description"]))
 
-    prune(all=1)
+    prune(all=1)  # each of these steps takes 2 MiB: 1 in its archive, and 1 unpacked
     for name in "abcdef":
         build(lab, f"FROM busybox:1\nRUN dd if=/dev/zero bs=1M count=1 of=/{name}\n", version=2,
               **({"t": "shared"} if name == "f" else {"outputs": [{"Type": "cacheonly"}]}))
     assert prune(min_free_space=1) == prune(filters='{"label":["a"]}') == "abcdef"
     assert prune(filters='{"inuse":["true"]}') == prune(filters='{"unused-for":["1h"]}') == "abcdef"
     assert prune(filters='{"unused-for":["0s","1h"]}') == prune(filters='{"until":["2017-01-04"]}') == "abcdef"
-    assert prune(max_used_space=9 << 19, filters='{"until":["0"]}') == "bcdef"
-    assert prune(max_used_space=1, reserved_space=7 << 19) == "cdef"
-    assert prune(min_free_space=1 << 60, keep_storage=5 << 19) == "def"
-    buildx("prune", "-f", "--max-used-space", str(3 << 19))
+    assert prune(max_used_space=9 << 20, filters='{"until":["0"]}') == "bcdef"
+    assert prune(max_used_space=1, reserved_space=7 << 20) == "cdef"
+    assert prune(min_free_space=1 << 60, keep_storage=5 << 20) == "def"
+    buildx("prune", "-f", "--max-used-space", str(3 << 20))
     assert left() == "ef"
     assert prune(all=1, filters='{"private":["true"]}') == prune() == "f" and prune(all=1) == ""
     with pytest.raises(ApiError, match="filter parent"):

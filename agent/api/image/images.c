@@ -24,10 +24,22 @@ static json_t *load_config(const struct agent_api *a, const struct image *img)
 
 struct usage {
     json_t *users; /* image ID -> array of container IDs */
-    /* diff ID -> the only image that has the layer, or this struct if several do. The keys are
+    /* layer_key() -> the only image that has the layer, or this struct if several do. The keys are
      * borrowed from the store. */
     struct sw_map layers;
+    bool
+        is_df; /* layers are counted as they are stored, by blob digest, and build steps are left out */
 };
+
+static const char *layer_key(const struct usage *u, const struct image_layer *l)
+{
+    return u->is_df ? l->digest : l->diff_id;
+}
+
+static uint64_t layer_bytes(const struct usage *u, const struct image_layer *l)
+{
+    return u->is_df ? image_layer_stored_bytes(l) : l->disk_size;
+}
 
 static void usage_fini(struct usage *u)
 {
@@ -51,11 +63,13 @@ static void usage_find_layers(struct usage *u, const struct agent_api *a)
     for (size_t i = 0; i < image_count(a->images); i++) {
         const struct image *img = image_at(a->images, i);
 
+        if (u->is_df && image_is_step(img))
+            continue;
         for (size_t k = 0; k < img->n_layers; k++) {
-            const void *owner = sw_strmap_get(&u->layers, img->layers[k].diff_id);
+            const void *owner = sw_strmap_get(&u->layers, layer_key(u, &img->layers[k]));
 
             owner = owner == NULL || owner == img ? (const void *)img : (const void *)u;
-            sw_strmap_set(&u->layers, img->layers[k].diff_id, (void *)(uintptr_t)owner);
+            sw_strmap_set(&u->layers, layer_key(u, &img->layers[k]), (void *)(uintptr_t)owner);
         }
     }
 }
@@ -66,9 +80,18 @@ static json_t *shared_size(const struct usage *u, const struct image *img)
     uint64_t sum = 0;
 
     for (size_t i = 0; i < img->n_layers; i++)
-        if (sw_strmap_get(&u->layers, img->layers[i].diff_id) == u)
-            sum += img->layers[i].disk_size;
+        if (sw_strmap_get(&u->layers, layer_key(u, &img->layers[i])) == u)
+            sum += layer_bytes(u, &img->layers[i]);
     return json_integer((json_int_t)sum);
+}
+
+static json_int_t total_size(const struct usage *u, const struct image *img)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < img->n_layers; i++)
+        sum += layer_bytes(u, &img->layers[i]);
+    return (json_int_t)sum;
 }
 
 static json_t *user_count(const struct usage *u, const struct image *img)
@@ -208,7 +231,7 @@ static const char *parent_of(const struct agent_api *a, const struct image *img)
 
 static json_t *image_summary(const struct agent_api *a, const struct http_request *req,
                              const struct image *img, const struct docker_filters *f,
-                             const json_t *config)
+                             const json_t *config, json_int_t size)
 {
     json_t *labels = json_object_get(json_object_get(config, "config"), "Labels");
     json_t *tags = matching_names(f, &img->names);
@@ -223,10 +246,9 @@ static json_t *image_summary(const struct agent_api *a, const struct http_reques
     o = json_pack("{s:i, s:I, s:s, s:O?, s:s, s:o, s:o, s:i, s:I}", "Containers", -1, "Created",
                   (json_int_t)(img->created_ns / SW_NS_PER_S), "Id", img->id, "Labels",
                   json_object_size(labels) > 0 ? labels : NULL, "ParentId", parent_of(a, img),
-                  "RepoDigests", digests, "RepoTags", tags, "SharedSize", -1, "Size",
-                  (json_int_t)image_size(img));
+                  "RepoDigests", digests, "RepoTags", tags, "SharedSize", -1, "Size", size);
     if (http_api_version(req) < 144)
-        json_object_set_new(o, "VirtualSize", json_integer((json_int_t)image_size(img)));
+        json_object_set_new(o, "VirtualSize", json_integer(size));
     return o;
 }
 
@@ -246,7 +268,8 @@ static bool list_has(const struct list_filter *l, const struct image *img, const
     return docker_filters_labels(l->f, "label", label_of, config);
 }
 
-/* @l: NULL for system df, which lists all images with their shared size and number of containers. */
+/* @l: NULL for system df, which lists all images but build steps, with their shared size and number of
+ * containers. */
 static json_t *list_images(const struct agent_api *a, const struct http_request *req,
                            const struct list_filter *l)
 {
@@ -254,7 +277,7 @@ static json_t *list_images(const struct agent_api *a, const struct http_request 
     const bool count = l == NULL || http_api_version(req) >= 151;
     const bool manifests =
         l != NULL && http_api_version(req) >= 147 && http_query_bool(req, "manifests", false);
-    SW_CLEANUP(usage_fini) struct usage usage = { .users = json_object() };
+    SW_CLEANUP(usage_fini) struct usage usage = { .users = json_object(), .is_df = l == NULL };
     json_t *list = json_array();
 
     if (count || manifests)
@@ -266,9 +289,9 @@ static json_t *list_images(const struct agent_api *a, const struct http_request 
         json_auto_t *config = load_config(a, img);
         json_t *o;
 
-        if (l != NULL && !list_has(l, img, config))
+        if (l != NULL ? !list_has(l, img, config) : image_is_step(img))
             continue;
-        o = image_summary(a, req, img, l != NULL ? l->f : NULL, config);
+        o = image_summary(a, req, img, l != NULL ? l->f : NULL, config, total_size(&usage, img));
         if (shared)
             json_object_set_new(o, "SharedSize", shared_size(&usage, img));
         if (count)

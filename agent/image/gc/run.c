@@ -134,7 +134,6 @@ static bool has_layer(const struct image *img, size_t n_layers, const char *dige
     return false;
 }
 
-/* A layer is stored twice: as its blob, and unpacked. */
 static uint64_t exclusive_bytes(const struct image_store *s, const struct image *img)
 {
     uint64_t bytes = 0;
@@ -146,7 +145,7 @@ static uint64_t exclusive_bytes(const struct image_store *s, const struct image 
         for (size_t k = 0; k < s->n_images && !shared; k++)
             shared = s->images[k] != img &&
                      has_layer(s->images[k], s->images[k]->n_layers, layer->digest);
-        bytes += shared ? 0 : layer->size + layer->disk_size;
+        bytes += shared ? 0 : image_layer_stored_bytes(layer);
     }
     return bytes;
 }
