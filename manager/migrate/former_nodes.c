@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "manager/trust/machine/machine.h"
 #include "manager/view/each.h"
 #include "manager/view/node/machine.h"
@@ -16,6 +17,7 @@
 static bool is_former(const Swarm__V1__Node *old, const Swarm__V1__Node *newer)
 {
     if (node_asserted_machine(old) != node_asserted_machine(newer) || node_was_never_here(newer) ||
+        node_has_returned(old) || node_has_returned(newer) ||
         (node_proved_machine(old) != 0 && node_proved_machine(newer) != 0))
         return false;
     return node_was_never_here(old) ||
@@ -25,16 +27,19 @@ static bool is_former(const Swarm__V1__Node *old, const Swarm__V1__Node *newer)
 
 void convert_former_node(const struct view *v, int64_t now_ns, struct txn *x)
 {
+    SW_CLEANUP(sw_map_fini) struct sw_map newest = { 0 }; /* by the asserted number */
+
+    view_each_node(node, v) sw_map_set(&newest, node_asserted_machine(node->n), node);
     view_each_node(old, v)
     {
         if (node_asserted_machine(old->n) == 0 ||
-            !(node_is_down(old->n) || node_was_never_here(old->n)))
+            sw_map_get(&newest, node_asserted_machine(old->n)) == old)
             continue;
         /* The next node of the machine comes first. If it is a former one too, it passes everything on in turn. */
-        for (const struct view_object *o = view_after(v, VIEW_NODE, old->o->key); o != nullptr;
-             o = view_after(v, VIEW_NODE, o->key)) {
-            if (is_former(old->n, o->msg)) {
-                machine_merge(v, old, view_as_node(o), now_ns, x);
+        view_each_node(newer, v)
+        {
+            if (newer->o->key > old->o->key && is_former(old->n, newer->n)) {
+                machine_merge(v, old, newer, now_ns, x);
                 return;
             }
         }

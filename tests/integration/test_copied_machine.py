@@ -132,7 +132,12 @@ def test_copy_of_a_manager_takes_no_part_in_raft(lab: Lab, leader: int) -> None:
     lab.api("POST", "/swarm/leave?force=1", node=2)
     lab.create("write", replicas=0)
     assert ready(lab) == ["node1", "node3"]
-    assert sorted(n["ManagerStatus"]["Addr"] for n in lab.nodes()) == [lab.ip(n) + ":2377" for n in (1, COPY)]
+    managers = [n["ManagerStatus"]["Addr"] for n in lab.nodes() if "ManagerStatus" in n]
+    assert sorted(managers) == [lab.ip(n) + ":2377" for n in (1, COPY)]
+    # The original has a node of its own, which its next join replaces.
+    assert [(n["Description"]["Hostname"], n["Status"]["State"]) for n in lab.nodes() if "ManagerStatus" not in n] == [
+        ("node2", "down")
+    ]
 
 
 @pytest.mark.slow

@@ -166,6 +166,10 @@ void duplicate_check(struct member *m, void (*done)(struct member *m))
  * machine, but that proves nothing if it is the only manager. */
 void duplicate_on_session(struct member *m)
 {
+    struct sw_err err;
+
+    if (machine_identity_note_member(&m->machine, &err) < 0)
+        log_error("%s", err.msg);
     if (!m->node->manager || m->node->n_managers > 1)
         m->duplicate.peer_addr[0] = '\0';
     duplicate_check(m, NULL);
@@ -210,8 +214,9 @@ void duplicate_refuse(void *arg, const Swarm__V1__Machine *first)
 
     if (member_is_duplicate(m) || machine_equal(own, first))
         return;
-    /* Otherwise its next join would replace the other machine, if that happens to be off. */
-    if (machine_identity_renew(&m->machine, &err) < 0)
+    /* Otherwise its next join would replace the other machine, if that happens to be off. If it
+     * was refused before, the leader may already know it by its present key. */
+    if (!m->machine.is_copy && machine_identity_renew(&m->machine, &err) < 0)
         log_error("cannot give this machine an identity of its own: %s", err.msg);
     m->node->duplicate_of = pb_clone(first);
     save(m);

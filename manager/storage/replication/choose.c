@@ -113,7 +113,7 @@ int choose_check(const struct review *w, uint64_t node, struct sw_err *err)
         return sw_err_set(err, SW_E_PRECONDITION, "the node was removed");
     if (why != NULL)
         return sw_err_set(err, SW_E_PRECONDITION, "%s %s", view_node_name(n), why);
-    if (replica_is_diverged(w->record->config, replicator_copy(w->r, node, w->record->id)))
+    if (divergence_is_on(w, node))
         return sw_err_set(err, SW_E_PRECONDITION, "%s has a diverged copy", view_node_name(n));
     return replicated_volume_is_member(w->record, node) ? 0 : choose_check_disk(w, node, err);
 }

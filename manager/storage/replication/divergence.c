@@ -5,9 +5,30 @@
  * are detached, so their reports have no disk state, and only their stored configurations show
  * whether one of them is stale or partly synchronized. */
 #include "manager/storage/replication/loop.h"
+#include "manager/view/node/machine.h"
 #include "manager/view/predicates.h"
 
 enum rank { NOT_DIVERGED, STALE, CURRENT_STANDBY, PRIMARY };
+
+bool divergence_is_original(const struct review *w, uint64_t node)
+{
+    const Swarm__V1__ReplicaReport *copy = replicator_copy(w->r, node, w->record->id);
+    const struct view_node *replacement;
+
+    if (copy == nullptr || replicated_volume_is_member(w->record, node) ||
+        w->record->config->state == REPLICA_STATE(REMOVING) ||
+        copy->accepted->promoted_ns != w->record->config->promoted_ns ||
+        copy->accepted->state != REPLICA_STATE(SINGLE) || copy->node != copy->accepted->primary)
+        return false;
+    replacement = node_replacement(w->r->view, copy->node);
+    return replacement != nullptr && replacement->o->key != node;
+}
+
+bool divergence_is_on(const struct review *w, uint64_t node)
+{
+    return replica_is_diverged(w->record->config, replicator_copy(w->r, node, w->record->id)) ||
+           divergence_is_original(w, node);
+}
 
 /* Epochs order only the configurations that follow the same promotion. */
 static const Swarm__V1__ReplicaConfig *newest_config(const struct review *w,
@@ -27,10 +48,13 @@ static const Swarm__V1__ReplicaConfig *newest_config(const struct review *w,
 }
 
 /* A copy's own configuration is not enough: a node that drops out still has PROTECTED stored. */
-static enum rank rank_of(const struct review *w, const Swarm__V1__ReplicaReport *copy)
+static enum rank rank_of(const struct review *w, uint64_t node)
 {
+    const Swarm__V1__ReplicaReport *copy = replicator_copy(w->r, node, w->record->id);
     const Swarm__V1__ReplicaConfig *c;
 
+    if (divergence_is_original(w, node))
+        return PRIMARY;
     if (!replica_is_diverged(w->record->config, copy))
         return NOT_DIVERGED;
     if (copy->image_bytes == 0)
@@ -61,7 +85,7 @@ uint64_t divergence_find(const struct review *w)
     if (awaits_report(w))
         return w->record->diverged_node;
     for (size_t it = 0; sw_map_next_key(&w->r->reports, &it, &node) != NULL;) {
-        const enum rank rank = rank_of(w, replicator_copy(w->r, node, w->record->id));
+        const enum rank rank = rank_of(w, node);
 
         if (rank > best_rank) {
             best = node;
@@ -73,15 +97,14 @@ uint64_t divergence_find(const struct review *w)
 
 int divergence_check_current(const struct review *w, uint64_t node, struct sw_err *err)
 {
-    const enum rank rank = rank_of(w, replicator_copy(w->r, node, w->record->id));
+    const enum rank rank = rank_of(w, node);
     const char *hostname = view_node_name(view_node(w->r->view, node));
     const uint64_t best = divergence_find(w);
     const struct view_node *other = view_node(w->r->view, best);
 
     if (rank == NOT_DIVERGED || (rank != STALE && !awaits_report(w)))
         return 0;
-    if (other != NULL && best != node &&
-        (awaits_report(w) || rank_of(w, replicator_copy(w->r, best, w->record->id)) != STALE))
+    if (other != NULL && best != node && (awaits_report(w) || rank_of(w, best) != STALE))
         return sw_err_set(err, SW_E_CONFLICT,
                           "the diverged copy on %s may be stale or partly synchronized: promote "
                           "%s/%s, or the primary on %s",

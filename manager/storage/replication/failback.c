@@ -4,6 +4,7 @@
  * After a failover, such a task waits as long as swarm.lost-volume says. If the node returns meanwhile,
  * it is only the standby, so the task could not start on either node. */
 #include "manager/storage/replication/loop.h"
+#include "manager/view/node/machine.h"
 #include "manager/volume/record.h"
 
 /* Return: the former primary that has local data of a task, or 0. */
@@ -15,6 +16,13 @@ static uint64_t node_with_local_data(const struct review *w)
     return node != w->record->config->primary && replicated_volume_has_failed_on(w->record, node)
                ? node
                : 0;
+}
+
+static void follow_rejoins(struct review *w)
+{
+    for (size_t i = 0; i < w->record->n_failed_primaries; i++)
+        w->record->failed_primaries[i] =
+            node_present_key(w->r->view, w->record->failed_primaries[i]);
 }
 
 static void forget_failovers(struct review *w, uint64_t except)
@@ -33,9 +41,11 @@ static void forget_failovers(struct review *w, uint64_t except)
 void failback_update(struct review *w)
 {
     Swarm__V1__ReplicatedVolume *record = w->record;
-    uint64_t node = record->n_failed_primaries > 0 ? node_with_local_data(w) : 0;
     struct sw_err ignored;
+    uint64_t node;
 
+    follow_rejoins(w);
+    node = record->n_failed_primaries > 0 ? node_with_local_data(w) : 0;
     forget_failovers(w, node);
     if (node == 0 || !w->group.has_pending_task || w->group.has_placed_task)
         return;

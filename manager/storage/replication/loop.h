@@ -240,6 +240,11 @@ void advice_update(struct review *w);
 
 /* ---- divergence.c ---- */
 
+/** divergence_is_original() - true if @node has the copy that was writing alone when a clone of its machine took the
+ * role over. It has writes that the clone lacks, so it counts as diverged until the next promotion. */
+bool divergence_is_original(const struct review *w, uint64_t node);
+/** divergence_is_on() - true if @node has such a copy, or one that has diverged by rule 12 of the protocol. */
+bool divergence_is_on(const struct review *w, uint64_t node);
 /** divergence_find() - the node with a diverged copy, preferably one that has the latest writes since its
  * promotion; 0 if there is none. */
 uint64_t divergence_find(const struct review *w);

@@ -210,6 +210,7 @@ static bool resolves_divergence(const struct operation *op, const Swarm__V1__Rep
     const Swarm__V1__ReplicatedVolume *record = op->w.record;
 
     return replica_is_diverged(record->config, copy) ||
+           divergence_is_original(&op->w, op->q->node) ||
            (record->diverged_node != 0 && op->q->node == record->config->primary);
 }
 

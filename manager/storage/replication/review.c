@@ -137,14 +137,18 @@ static uint32_t free_port(const struct view *v)
 }
 
 /* Adds the nodes that report a copy, and drops those that are known to have none. */
-static void update_former(const struct replicator *r, Swarm__V1__ReplicatedVolume *record)
+static void update_former(const struct review *w)
 {
+    const struct replicator *r = w->r;
+    Swarm__V1__ReplicatedVolume *record = w->record;
+
     view_each(o, r->view, VIEW_NODE)
     {
         uint64_t node = o->key;
         const Swarm__V1__ReplicaReport *copy = replicator_copy(r, node, record->id);
 
-        if (copy != NULL && !replicated_volume_is_member(record, copy->node))
+        if (copy != NULL && !replicated_volume_is_member(record, copy->node) &&
+            !divergence_is_original(w, node))
             key_set_add(&record->former, &record->n_former, node);
     }
     for (size_t i = record->n_former; i-- > 0;) {
@@ -393,7 +397,7 @@ static void advance(struct review *w)
         replica_next_epoch(c);
         return;
     }
-    update_former(w->r, record);
+    update_former(w);
     update_usable_bytes(record, &in);
     plan_fill(w, &in);
     growth_plan(w, &in);
@@ -522,7 +526,7 @@ bool review_volume(struct replicator *r, struct tracked_volume *volume, struct t
     if (conversion_failure_is_recent(&w) || conversion_cancel_if_failing(&w, stored, x))
         return true;
     if (before->config->state == REPLICA_STATE(REMOVING)) {
-        update_former(r, w.record);
+        update_former(&w);
         if (!replicated_volume_is_marker(stored))
             divergence_keep_copies(&w, x);
         if (w.record->n_former == 0) {

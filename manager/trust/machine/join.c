@@ -16,10 +16,17 @@
 
 /* How long a node that was admitted may take to open its first session, before a join from another address replaces it. */
 static constexpr int64_t FIRST_SESSION_NS = 20 * SW_NS_PER_S;
+static constexpr uint32_t FIRST_RELEASE_WITH_KEYS = 17;
 
 static bool has_same_address(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
 {
     return node_peer_addr(a)[0] != '\0' && strcmp(node_peer_addr(a), node_peer_addr(b)) == 0;
+}
+
+static bool can_prove(const Swarm__V1__Node *n)
+{
+    return node_proved_machine(n) != 0 || n->description == nullptr ||
+           n->description->release >= FIRST_RELEASE_WITH_KEYS;
 }
 
 /* 2.0 admitted clones, so several nodes may have one asserted number. If two of them are absent, either may be the
@@ -33,11 +40,14 @@ static const struct view_node *find_unproved(const struct machine_join *join,
 
     view_each_node(each, join->view)
     {
-        if (node_proved_machine(each->n) != 0 || node_asserted_machine(n) == 0 ||
+        if (node_asserted_machine(n) == 0 ||
             node_asserted_machine(each->n) != node_asserted_machine(n))
             continue;
-        if (has_same_address(each->n, n))
+        /* A node that was downgraded cannot prove its key. It is admitted only while the cluster is mixed. */
+        if (has_same_address(each->n, n) && (node_proved_machine(each->n) == 0 || !can_prove(n)))
             return each;
+        if (node_proved_machine(each->n) != 0)
+            continue;
         if (join->observe(join->arg, each) & MACHINE_HAS_SESSION) {
             running = each;
         } else {
@@ -114,12 +124,16 @@ int machine_join(const struct machine_join *join, Swarm__V1__Node *n, struct txn
     bool has_copies;
 
     if (former != nullptr && check_former(join, former, n, err) < 0) {
+        if (!can_prove(n)) /* it has no "swarm new-identity" */
+            (void)sw_err_wrap(err, "upgrade swarm on this machine first");
         pb_free(n);
         return err->code;
     }
     if (former != nullptr) {
-        assert(node_proved_machine(former->n) == 0 || node_proved_machine(former->n) == machine);
-        node_remove_replaced(x, join->view, former, join->now_ns);
+        if (node_proved_machine(former->n) == machine)
+            node_remove_replaced(x, join->view, former, join->now_ns);
+        else
+            node_remove(x, join->view, former, join->now_ns);
         replace_inherit(n, former->n);
     }
     object.key = txn_next_key(x);
@@ -129,6 +143,8 @@ int machine_join(const struct machine_join *join, Swarm__V1__Node *n, struct txn
         n->status->since_ns = (uint64_t)join->now_ns;
     *key = txn_create(x, VIEW_NODE, n);
     assert(*key == object.key);
+    if (former != nullptr)
+        replace_backup_record(join->view, former, n, x);
     if (machine != 0)
         machine_bind(x, join->view, machine, *key);
     volume_batch_write(&b, false);

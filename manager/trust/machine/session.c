@@ -5,7 +5,9 @@
 #include "manager/trust/machine/machine.h"
 #include "manager/trust/machine/replace.h"
 #include "manager/view/node/machine.h"
+#include "manager/view/node/removal.h"
 #include "manager/view/predicates.h"
+#include "manager/volume/record.h"
 #include "proto/pb.h"
 
 static constexpr char RETURNED[] =
@@ -36,10 +38,14 @@ void machine_register(const struct view *v, const Swarm__V1__Node *was, Swarm__V
                       ProtobufCBinaryData machine_key, struct txn *x)
 {
     const uint64_t machine = machine_of_key(machine_key);
+    const struct view_node *holder = machine_node(v, machine);
 
     note_move(was, now);
-    if (machine == 0 || machine_node(v, machine) != nullptr)
+    if (machine == 0 || (holder != nullptr && !node_has_returned(holder->n)))
         return;
+    /* A user has told the machine that returned to be the node again. It was given a node of its own meanwhile. */
+    if (holder != nullptr)
+        node_remove_replaced(x, v, holder, view_time(v));
     machine_unbind(x, v, was);
     machine_bind(x, v, machine, was->meta->key);
     pb_set_bytes(&now->machine_key, machine_key.data, machine_key.len);
@@ -58,29 +64,62 @@ static size_t find_entry(const Swarm__V1__Node *n, const struct machine_rival *r
     return n->n_replaced;
 }
 
-/* The rival's certificate is revoked, so only what is needed to find its volumes is taken from it. */
-static Swarm__V1__NodeDescription *describe_rival(const Swarm__V1__NodeDescription *said,
-                                                  const Swarm__V1__NodeDescription *present)
+static bool had_volume(const struct view *v, const struct view_node *node,
+                       const Swarm__V1__NodeVolume *said)
 {
-    Swarm__V1__NodeDescription d = SWARM__V1__NODE_DESCRIPTION__INIT;
+    const Swarm__V1__Volume *record = volume_record(v, said->name);
 
-    d.hostname = said->hostname;
-    d.machine_id = said->machine_id;
-    d.volumes = said->volumes;
-    d.n_volumes = said->n_volumes;
-    d.mounts = said->mounts;
-    d.n_mounts = said->n_mounts;
-    d.os = present->os;
-    d.arch = present->arch;
-    d.resources = present->resources;
-    d.engine_version = present->engine_version;
-    d.release = present->release;
-    return pb_clone(&d);
+    /* The ID is random, and stays with the data when that moves to another node. */
+    for (size_t i = 0; record != nullptr && i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (copy->node == node->o->key || copy->former_node == node->o->key ||
+            (said->identity != nullptr && copy->id == said->identity->id))
+            return true;
+    }
+    return false;
 }
 
-static Swarm__V1__Node *new_rival(const struct view *v, const Swarm__V1__Node *present,
+static bool had_folder(const Swarm__V1__NodeDescription *present, const Swarm__V1__NodeMount *said)
+{
+    for (size_t i = 0; i < present->n_mounts; i++) {
+        if (strcmp(present->mounts[i]->host_path, said->host_path) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The rival's certificate is revoked, so it is believed only about the data that this machine is known to have had. */
+static Swarm__V1__NodeDescription *describe_rival(const struct view *v,
+                                                  const struct view_node *node,
+                                                  const Swarm__V1__NodeDescription *said)
+{
+    const Swarm__V1__NodeDescription *present = node->n->description;
+    Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
+
+    pb_set_string(&d->hostname, said->hostname);
+    d->machine_id = said->machine_id;
+    for (size_t i = 0; i < said->n_volumes; i++) {
+        if (had_volume(v, node, said->volumes[i]))
+            pb_add(&d->n_volumes, &d->volumes, pb_clone(said->volumes[i]));
+    }
+    for (size_t i = 0; i < said->n_mounts; i++) {
+        if (had_folder(present, said->mounts[i]))
+            pb_add(&d->n_mounts, &d->mounts, pb_clone(said->mounts[i]));
+    }
+    pb_set_string(&d->os, present->os);
+    pb_set_string(&d->arch, present->arch);
+    pb_set_string(&d->engine_version, present->engine_version);
+    if (present->resources != nullptr)
+        d->resources = pb_clone(present->resources);
+    d->release = present->release;
+    return d;
+}
+
+static Swarm__V1__Node *new_rival(const struct view *v, const struct view_node *node,
                                   const struct machine_rival *rival, int64_t now_ns)
 {
+    const Swarm__V1__Node *present = node->n;
     Swarm__V1__Node *n = pb_new(&swarm__v1__node__descriptor);
 
     n->spec = pb_new(&swarm__v1__node_spec__descriptor);
@@ -90,7 +129,7 @@ static Swarm__V1__Node *new_rival(const struct view *v, const Swarm__V1__Node *p
     }
     n->spec_base = 1;
     n->certificate = pb_new(&swarm__v1__node_certificate__descriptor);
-    n->description = describe_rival(rival->description, present->description);
+    n->description = describe_rival(v, node, rival->description);
     n->status = pb_new(&swarm__v1__node_status__descriptor);
     n->status->state = SWARM__V1__NODE_STATE__NODE_DOWN;
     n->status->since_ns = (uint64_t)now_ns;
@@ -114,7 +153,7 @@ bool machine_note_return(const struct view *v, const struct view_node *node,
     if (at == node->n->n_replaced || node->n->replaced[at]->returned)
         return false;
     txn_edit_node(x, node)->replaced[at]->returned = true;
-    n = new_rival(v, node->n, rival, now_ns);
+    n = new_rival(v, node, rival, now_ns);
     if (has_key)
         pb_set_bytes(&n->machine_key, rival->spare_key.data, rival->spare_key.len);
     key = txn_create(x, VIEW_NODE, n);

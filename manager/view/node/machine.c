@@ -24,6 +24,11 @@ uint64_t node_machine(const Swarm__V1__Node *n)
     return node_proved_machine(n) != 0 ? node_proved_machine(n) : node_asserted_machine(n);
 }
 
+bool node_has_returned(const Swarm__V1__Node *n)
+{
+    return n->certificate != nullptr && n->certificate->serial == 0;
+}
+
 /* ---- the resource ---------------------------------------------------------------------------- */
 
 struct name {
@@ -78,6 +83,14 @@ const struct view_node *node_replacement(const struct view *v, uint64_t node)
         }
     }
     return nullptr;
+}
+
+uint64_t node_present_key(const struct view *v, uint64_t node)
+{
+    const struct view_node *replacement =
+        node != 0 && view_node(v, node) == nullptr ? node_replacement(v, node) : nullptr;
+
+    return replacement != nullptr ? replacement->o->key : node;
 }
 
 const struct view_node *node_replacement_by_id(const struct view *v, const struct sw_id *id)

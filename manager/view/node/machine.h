@@ -17,6 +17,10 @@ uint64_t node_asserted_machine(const Swarm__V1__Node *n);
 /** node_machine() - the proved number, or else the asserted one. */
 uint64_t node_machine(const Swarm__V1__Node *n);
 
+/** node_has_returned() - true if @n stands for a machine that came back after a copy had replaced it. Only such a node
+ * has never got a certificate. */
+bool node_has_returned(const Swarm__V1__Node *n);
+
 /** machine_node() - the node that has proved @machine; NULL if there is none. Constant time. */
 const struct view_node *machine_node(const struct view *v, uint64_t machine);
 /** machine_bind() - the node with the key @node has proved @machine. The transaction fails with SW_E_CONFLICT or
@@ -27,6 +31,8 @@ void machine_unbind(struct txn *x, const struct view *v, const Swarm__V1__Node *
 
 /** node_replacement() - the node that has replaced the one with the key @node; NULL if there is none. It reads all nodes. */
 const struct view_node *node_replacement(const struct view *v, uint64_t node);
+/** node_present_key() - @node, or the key of its replacement if it has one. Constant time if @node exists or is 0. */
+uint64_t node_present_key(const struct view *v, uint64_t node);
 /** node_replacement_by_id() - likewise for a node's ID. */
 const struct view_node *node_replacement_by_id(const struct view *v, const struct sw_id *id);
 

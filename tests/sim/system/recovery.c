@@ -86,6 +86,7 @@ void recovery_restore(void)
     for (unsigned i = 0; i < cluster.n_nodes; i++) {
         struct node *n = cluster.nodes[i];
 
+        n->lost_after_removal = false; /* the copy may be older than the removal */
         if (n != backup_node && (n->is_manager || node_object(n) == NULL))
             recovery_rejoin(n);
     }

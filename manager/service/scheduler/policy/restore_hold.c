@@ -8,6 +8,7 @@
 #include "common/rules/service/container_path.h"
 #include "common/rules/service/volume.h"
 #include "common/rules/task_status.h"
+#include "manager/view/node/machine.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/bound_volume.h"
@@ -81,7 +82,7 @@ static bool lacks_mount(const struct view *v, const Swarm__V1__MissingVolume *m,
     const bool is_user =
         volume_users_have(m->users, m->n_users, (struct volume_slot){ s->o->name, slot });
 
-    if (global && (node == 0 || node != m->node))
+    if (global && (node == 0 || node != node_present_key(v, m->node)))
         return false;
     if (m->mount->target[0] != '\0')
         return is_user && lacks_anonymous(v, m->mount, s, slot);
@@ -106,10 +107,10 @@ bool restore_hold_lacks(const struct view *v, const Swarm__V1__MissingVolume *m,
     if (m->mount != NULL)
         return lacks_mount(v, m, s, slot, node);
     /* The name of this volume is derived from its former node. */
-    if (node != 0 && node == m->node &&
+    if (node != 0 && node == node_present_key(v, m->node) &&
         volume_users_have(m->users, m->n_users, (struct volume_slot){ s->o->name, 0 }))
         return true;
-    if (!m->external && (node != 0 ? node != m->node
+    if (!m->external && (node != 0 ? node != node_present_key(v, m->node)
                                    : !volume_users_have(m->users, m->n_users,
                                                         (struct volume_slot){ s->o->name, slot })))
         return false;

@@ -126,6 +126,57 @@ static void second_restore_that_finds_the_promoted_copy_keeps_the_other(void **s
     assert_contains(record("data")->degraded, "n0 has a diverged copy");
 }
 
+/* n0 writes alone, also after n2 was cloned from it. It is off when n2 joins and becomes the primary. */
+static uint64_t let_a_clone_take_over(void)
+{
+    const uint64_t db = deploy_db();
+
+    world_power(&w, 2, false);
+    power(1, false, 3);
+    assert_volume("data", "single n0 n1");
+    world_clone(&w, 0, 2);
+    world_run(&w, 3);
+    power(0, false, 3);
+    world_take_over(&w, 0, 2);
+    accept_data_of(2);
+    power(2, true, 15);
+    power(1, true, 30);
+    assert_int_equal(runs_on(db), 2);
+    return db;
+}
+
+static void original_keeps_the_copy_that_it_wrote_alone_until_the_clone_is_chosen(void **state)
+{
+    const uint64_t db = let_a_clone_take_over();
+
+    (void)state;
+    assert_copy_is_kept(0, 700);
+    assert_int_equal(record("data")->diverged_node, w.nodes[0].key);
+    assert_string_equal(problem_kinds(), "conflict");
+
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 2, 0), 0);
+    world_run(&w, 30);
+    assert_volume("data", "protected n2 n1");
+    assert_int_equal(runs_on(db), 2);
+    assert_false(has_files(0));
+    assert_string_equal(problem_kinds(), "");
+}
+
+static void copy_of_the_original_can_be_promoted(void **state)
+{
+    const uint64_t db = let_a_clone_take_over();
+
+    (void)state;
+    assert_copy_is_kept(0, 10);
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 0, 0), 0);
+    w.volumes[0].drbd.kernel[2].in_use = false;
+    accept_data_of(0);
+    world_run(&w, 30);
+    assert_int_equal(runs_on(db), 0);
+    assert_int_equal(record("data")->config->state, REPLICA_STATE(PROTECTED));
+    assert_string_equal(problem_kinds(), "");
+}
+
 static bool is_orphan(int node)
 {
     const Swarm__V1__ReplicaReport *copy =
@@ -451,6 +502,8 @@ int main(void)
         TEST(promoted_copy_is_kept_after_a_restore_until_the_primary_is_chosen),
         TEST(diverged_copy_can_be_promoted_while_the_primary_works),
         TEST(second_restore_that_finds_the_promoted_copy_keeps_the_other),
+        TEST(original_keeps_the_copy_that_it_wrote_alone_until_the_clone_is_chosen),
+        TEST(copy_of_the_original_can_be_promoted),
         TEST(removal_of_the_volume_keeps_a_diverged_copy_that_was_away),
         TEST(diverged_copy_is_an_orphan_while_the_removal_waits_for_another_node),
         TEST(conversion_to_a_local_volume_keeps_a_diverged_copy),

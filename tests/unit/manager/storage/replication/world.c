@@ -159,18 +159,39 @@ void world_rejoin(struct world *w, int node)
     w->nodes[node].off = false;
 }
 
-void world_replace(struct world *w, int node)
+static void join_in_place_of(struct world *w, int node, uint64_t former)
 {
-    const uint64_t former = w->nodes[node].key;
     struct txn *x;
 
-    world_power(w, node, false);
     join(w, node);
     x = model_begin(&w->m);
     machine_merge(w->m.view, view_node(w->m.view, former), view_node(w->m.view, w->nodes[node].key),
                   w->m.now_ns, x);
     model_commit(&w->m, x);
     model_node_state(&w->m, w->nodes[node].key, NODE_STATE(UNKNOWN));
+}
+
+void world_replace(struct world *w, int node)
+{
+    world_power(w, node, false);
+    join_in_place_of(w, node, w->nodes[node].key);
+}
+
+void world_clone(struct world *w, int original, int clone)
+{
+    for (struct world_volume *v = w->volumes; v < w->volumes + w->n_volumes; v++) {
+        v->drbd.files[clone] = v->drbd.files[original];
+        v->promoted_ns[clone] = v->promoted_ns[original];
+        v->confirmed_ns[clone] = v->confirmed_ns[original];
+    }
+}
+
+void world_take_over(struct world *w, int original, int clone)
+{
+    model_node_remove(&w->m, w->nodes[clone].key);
+    join_in_place_of(w, clone, w->nodes[original].key);
+    join(w, original);
+    world_power(w, original, false);
 }
 
 void world_list_local(struct world *w, int node, const char *name)

@@ -76,6 +76,10 @@ void world_repair(struct world *w, int node);
 void world_rejoin(struct world *w, int node);
 /** world_replace() - the machine's join replaces its node. It is off until world_power(). */
 void world_replace(struct world *w, int node);
+/** world_clone() - give @clone, which is off and has no copies, the disks that @original has now. */
+void world_clone(struct world *w, int original, int clone);
+/** world_take_over() - the join of @clone replaces the node of @original, which is off and gets a new node. */
+void world_take_over(struct world *w, int original, int clone);
 /** world_list_local() - let @node list only the local volume @name, or none if that is NULL. */
 void world_list_local(struct world *w, int node, const char *name);
 

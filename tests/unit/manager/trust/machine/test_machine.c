@@ -16,6 +16,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/resource/resource.h"
 #include "proto/pb.h"
+#include "swarm/v1/snapshot.pb-c.h"
 #include "tests/sim/model.h"
 
 #define T(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
@@ -158,10 +159,18 @@ static void new_node_has_the_labels_but_not_the_drain_of_the_former(void **)
     pb_set_string(&spec->annotations->name, "first");
     model_commit(&m, x);
     model_node_label(&m, former, "disk", "ssd");
+    model_node_label(&m, former, "swarm.ssh", "ann@10.0.0.1");
+    x = model_begin(&m);
+    (void)resource_create(x, RESOURCE_BACKUP_VOLUME, view_node(m.view, former)->o->id,
+                          &(Swarm__V1__SnapshotNode)SWARM__V1__SNAPSHOT_NODE__INIT);
+    model_commit(&m, x);
     set_state(former, NODE_STATE(DOWN));
     node = join(joiner('a', 0, THERE));
     assert_int_equal(count_nodes(), 1);
     assert_string_equal(view_label(stored(node)->spec->annotations, "disk"), "ssd");
+    assert_null(view_label(stored(node)->spec->annotations, "swarm.ssh"));
+    assert_string_equal(resource_after(m.view, RESOURCE_BACKUP_VOLUME, 0)->name,
+                        view_node(m.view, node)->o->id);
     assert_true(node_is_active(stored(node)));
     assert_false(node_was_never_here(stored(node))); /* so a failed join keeps the labels */
     assert_int_equal(node_replacement(m.view, former)->o->key, node);
@@ -315,6 +324,30 @@ static void copy_with_the_same_certificate_counts_only_where_the_node_ran_before
     prove(node, 'a', THERE);
     assert_false(returns(node, &id, "10.0.0.3:7946"));
     assert_true(returns(node, &id, HERE));
+    prove(node, 's', HERE); /* the user lets it be the node again */
+    assert_int_equal(count_nodes(), 1);
+    assert_int_equal(machine_node(m.view, machine_of_key(key_of('s')))->o->key, node);
+}
+
+static void revoked_certificate_cannot_name_the_volumes_of_other_machines(void **)
+{
+    const uint64_t original = member('a', 0, HERE);
+    const struct sw_id id = id_of(original);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Node *said = joiner(0, 0, HERE);
+    Swarm__V1__NodeDescription *d = said->description;
+    struct txn *x;
+    uint64_t clone;
+
+    pb_add(&d->n_volumes, &d->volumes, pb_new(&swarm__v1__node_volume__descriptor));
+    pb_set_string(&d->volumes[0]->name, "foreign");
+    set_state(original, NODE_STATE(DOWN));
+    clone = member('a', 0, THERE);
+    x = model_begin(&m);
+    assert_true(machine_note_return(m.view, view_node(m.view, clone),
+                                    &(struct machine_rival){ &id, d, key_of('s') }, m.now_ns, x));
+    model_commit(&m, x);
+    assert_int_equal(machine_node(m.view, machine_of_key(key_of('s')))->n->description->n_volumes,
+                     0);
 }
 
 /* ---- nodes of 2.0 ---- */
@@ -348,6 +381,40 @@ static void joiner_replaces_neither_of_two_absent_clones(void **)
     set_state(member_of_2_0(7, THERE), NODE_STATE(DOWN));
     (void)member('a', 7, "10.0.0.3:7946");
     assert_int_equal(count_nodes(), 3);
+}
+
+static void downgraded_machine_replaces_its_node_only_from_its_address(void **)
+{
+    const uint64_t former = member('a', 7, HERE);
+    Swarm__V1__Node *elsewhere = joiner(0, 7, THERE), *here = joiner(0, 7, HERE);
+
+    set_state(former, NODE_STATE(DOWN));
+    elsewhere->description->release = here->description->release = 16;
+    model_node_remove(&m, join(elsewhere));
+    assert_non_null(stored(former));
+    assert_int_not_equal(join(here), 0);
+    assert_int_equal(count_nodes(), 1);
+    assert_null(resource_after(m.view, RESOURCE_MACHINE, 0));
+}
+
+static void upgrade_does_not_take_an_original_that_returns_for_the_successor_of_its_clone(void **)
+{
+    const uint64_t original = member_of_2_0(7, HERE);
+    const struct sw_id id = id_of(original);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Node *said = joiner(0, 7, HERE);
+    struct txn *x;
+    uint64_t clone;
+
+    set_state(original, NODE_STATE(DOWN));
+    clone = member('a', 7, THERE);
+    set_state(clone, NODE_STATE(DOWN));
+    x = model_begin(&m);
+    assert_true(machine_note_return(m.view, view_node(m.view, clone),
+                                    &(struct machine_rival){ &id, said->description, key_of(0) },
+                                    m.now_ns, x));
+    model_commit(&m, x);
+    upgrade();
+    assert_int_equal(count_nodes(), 2);
 }
 
 static void upgrade_removes_former_nodes_and_passes_their_labels_on(void **)
@@ -400,6 +467,9 @@ int main(void)
         T(copy_with_the_same_certificate_counts_only_where_the_node_ran_before),
         T(machine_that_has_left_under_2_0_replaces_its_node),
         T(joiner_replaces_neither_of_two_absent_clones),
+        T(revoked_certificate_cannot_name_the_volumes_of_other_machines),
+        T(downgraded_machine_replaces_its_node_only_from_its_address),
+        T(upgrade_does_not_take_an_original_that_returns_for_the_successor_of_its_clone),
         T(upgrade_removes_former_nodes_and_passes_their_labels_on),
         T(clones_that_have_run_together_stay_two_machines_even_if_one_is_down),
     };
