@@ -10,18 +10,26 @@
 
 enum rank { NOT_DIVERGED, STALE, CURRENT_STANDBY, PRIMARY };
 
+static bool was_writing_alone(const Swarm__V1__ReplicaReport *copy)
+{
+    const Swarm__V1__ReplicaConfig *c = copy->accepted;
+
+    return copy->node == c->primary &&
+           (c->state == REPLICA_STATE(SINGLE) || c->state == REPLICA_STATE(SYNCING) ||
+            c->state == REPLICA_STATE(RECOVERING));
+}
+
+/* The copy was written for a node that is gone, and whose place @node has not taken. That stays true if the clone's
+ * node is removed too. */
 bool divergence_is_original(const struct review *w, uint64_t node)
 {
     const Swarm__V1__ReplicaReport *copy = replicator_copy(w->r, node, w->record->id);
-    const struct view_node *replacement;
 
-    if (copy == nullptr || replicated_volume_is_member(w->record, node) ||
-        w->record->config->state == REPLICA_STATE(REMOVING) ||
-        copy->accepted->promoted_ns != w->record->config->promoted_ns ||
-        copy->accepted->state != REPLICA_STATE(SINGLE) || copy->node != copy->accepted->primary)
-        return false;
-    replacement = node_replacement(w->r->view, copy->node);
-    return replacement != nullptr && replacement->o->key != node;
+    return copy != nullptr && !replicated_volume_is_member(w->record, node) &&
+           w->record->config->state != REPLICA_STATE(REMOVING) &&
+           copy->accepted->promoted_ns == w->record->config->promoted_ns &&
+           was_writing_alone(copy) && !replicated_volume_is_member(w->record, copy->node) &&
+           node_present_key(w->r->view, copy->node) != node;
 }
 
 bool divergence_is_on(const struct review *w, uint64_t node)

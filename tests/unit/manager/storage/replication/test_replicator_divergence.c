@@ -162,6 +162,18 @@ static void original_keeps_the_copy_that_it_wrote_alone_until_the_clone_is_chose
     assert_string_equal(problem_kinds(), "");
 }
 
+static void copy_of_the_original_is_kept_after_the_removal_of_the_clone(void **state)
+{
+    const uint64_t db = let_a_clone_take_over();
+
+    (void)state;
+    power(2, false, 30);
+    model_node_remove(&w.m, w.nodes[2].key);
+    assert_int_equal(runs_on(db), 1);
+    assert_copy_is_kept(0, 700);
+    assert_int_equal(record("data")->diverged_node, w.nodes[0].key);
+}
+
 static void copy_of_the_original_can_be_promoted(void **state)
 {
     const uint64_t db = let_a_clone_take_over();
@@ -503,6 +515,7 @@ int main(void)
         TEST(diverged_copy_can_be_promoted_while_the_primary_works),
         TEST(second_restore_that_finds_the_promoted_copy_keeps_the_other),
         TEST(original_keeps_the_copy_that_it_wrote_alone_until_the_clone_is_chosen),
+        TEST(copy_of_the_original_is_kept_after_the_removal_of_the_clone),
         TEST(copy_of_the_original_can_be_promoted),
         TEST(removal_of_the_volume_keeps_a_diverged_copy_that_was_away),
         TEST(diverged_copy_is_an_orphan_while_the_removal_waits_for_another_node),
