@@ -161,7 +161,7 @@ static void complete_request(void *arg, Swarm__V1__SessionRequest *request)
 
     worker_list_restarting(m->with.worker, request);
     request->spare = sw_machine_proof_new(&m->machine.spare, node_key);
-    if (machine_identity_load(&m->machine, &err) == 0)
+    if (machine_identity_load_as_member(&m->machine, &err) == 0)
         request->machine = sw_machine_proof_new(&m->machine.key, node_key);
     else /* the node's certificate suffices for a session */
         log_warn("cannot prove the identity of this machine: %s", err.msg);

@@ -91,14 +91,14 @@ static uint64_t read_asserted_id(struct machine_identity *id)
     return machine_of_key((ProtobufCBinaryData){ SW_KEY_BYTES, id->key.public_key });
 }
 
-int machine_identity_load(struct machine_identity *id, struct sw_err *err)
+static int load(struct machine_identity *id, bool replaces_damaged, struct sw_err *err)
 {
     int r;
 
     if (id->is_loaded)
         return 0;
     r = read_key(id, err);
-    if (r == SW_FILE_ABSENT) {
+    if (r == SW_FILE_ABSENT || (r == SW_E_CORRUPT && replaces_damaged)) {
         sw_sign_key_make(&id->key);
         r = save(id, &id->key, false, err);
     }
@@ -107,6 +107,16 @@ int machine_identity_load(struct machine_identity *id, struct sw_err *err)
     id->asserted_id = read_asserted_id(id);
     id->is_loaded = true;
     return 0;
+}
+
+int machine_identity_load(struct machine_identity *id, struct sw_err *err)
+{
+    return load(id, false, err);
+}
+
+int machine_identity_load_as_member(struct machine_identity *id, struct sw_err *err)
+{
+    return load(id, true, err);
 }
 
 int machine_identity_renew(struct machine_identity *id, struct sw_err *err)

@@ -24,6 +24,9 @@ void machine_identity_fini(struct machine_identity *id);
 /** machine_identity_load() - read the key, or create it, unless that was done before.
  * Return: 0; SW_E_CORRUPT; -errno. */
 [[nodiscard]] int machine_identity_load(struct machine_identity *id, struct sw_err *err);
+/** machine_identity_load_as_member() - the same, but replace a damaged key. The certificate of a member says which
+ * node it is, and its next session registers the new key. Return: 0; -errno. */
+[[nodiscard]] int machine_identity_load_as_member(struct machine_identity *id, struct sw_err *err);
 /** machine_identity_renew() - this machine is a copy of another one: replace the key by the spare one.
  * Return: 0; -errno, and the key is unchanged. */
 [[nodiscard]] int machine_identity_renew(struct machine_identity *id, struct sw_err *err);

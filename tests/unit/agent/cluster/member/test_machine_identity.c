@@ -79,13 +79,15 @@ static void new_identity_is_the_spare_key_and_drops_the_number_of_2_0(void **)
     assert_false(load().is_copy);
 }
 
-static void damaged_file_is_not_replaced(void **)
+static void damaged_file_is_replaced_only_by_a_member(void **)
 {
     struct machine_identity id;
 
     assert_int_equal(sw_file_write(in_dir("machine.pb"), "\n\3abc", 5, 0600, &err), 0);
     machine_identity_init(&id, dir);
     assert_int_equal(machine_identity_load(&id, &err), SW_E_CORRUPT);
+    assert_int_equal(machine_identity_load_as_member(&id, &err), 0);
+    assert_memory_equal(load().key.public_key, id.key.public_key, SW_KEY_BYTES);
 }
 
 static void proof_holds_only_for_its_node_and_its_machine(void **)
@@ -107,7 +109,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(key_is_private_and_outlasts_a_leave_and_a_restart),
         T(new_identity_is_the_spare_key_and_drops_the_number_of_2_0),
-        T(damaged_file_is_not_replaced),
+        T(damaged_file_is_replaced_only_by_a_member),
         T(proof_holds_only_for_its_node_and_its_machine),
     };
 
