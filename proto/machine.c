@@ -44,12 +44,13 @@ bool machine_equal(const Swarm__V1__Machine *a, const Swarm__V1__Machine *b)
 
 int machine_duplicate_error(const Swarm__V1__Machine *first, bool manager, struct sw_err *err)
 {
-    return sw_err_set(err, SW_E_PERMISSION,
-                      "this machine was refused because %s (%s) was already running with the same "
-                      "node identity: one is a copy of the other. Run \"swarm leave%s\" here, "
-                      "which does not affect the other machine, and join as a new node. The "
-                      "volumes stay on this machine",
-                      first->hostname, first->peer_addr, manager ? " --force" : "");
+    return sw_err_set(
+        err, SW_E_PERMISSION,
+        "this machine was refused because %s (%s) was already running with the same "
+        "node identity: one is a copy of the other. Run \"swarm leave%s\" here, "
+        "which does not affect the other machine, and join as a new node. The "
+        "volumes stay on this machine, as copies that have diverged from those of the other one",
+        first->hostname, first->peer_addr, manager ? " --force" : "");
 }
 
 #define NEW_IDENTITY_ADVICE                                                                        \

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/view/description.h"
 
-#include <ctype.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -62,15 +61,6 @@ int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err)
                           "the node's description has %zu bytes; the limit is %d", size,
                           DESCRIPTION_BYTES_MAX);
     return 0;
-}
-
-bool description_hostname_is_plain(const char *hostname)
-{
-    bool plain = isalnum((unsigned char)hostname[0]);
-
-    for (const char *c = hostname; *c != '\0'; c++)
-        plain &= isalnum((unsigned char)*c) || strchr("._-", *c) != NULL;
-    return plain;
 }
 
 const char *description_hostname(const Swarm__V1__NodeDescription *d)

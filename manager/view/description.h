@@ -20,9 +20,6 @@
 [[nodiscard]] int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err);
 /** description_hostname() - the hostname, borrowed; "" if @d is NULL. */
 const char *description_hostname(const Swarm__V1__NodeDescription *d);
-/** description_hostname_is_plain() - true if @hostname, which its node chooses, is safe in a
- * suggested command that users paste into a shell. */
-bool description_hostname_is_plain(const char *hostname);
 /** description_is_full() - true if the image list may have been truncated. @d may be NULL. */
 bool description_is_full(const Swarm__V1__NodeDescription *d);
 /** description_has_image() - true if @d lists @reference, a full name or a digest. @d may be

@@ -10,6 +10,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/rules/service/backup_mount.h"
+#include "manager/view/node/argument.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/resource.h"
 #include "manager/view/status.h"
@@ -55,15 +56,15 @@ static void explain_move(const Swarm__V1__VolumeMove *move, const struct volume_
                       w->hostname);
 }
 
-static void advise_use(const struct volume_wait *w, const char *words, const char *option,
-                       struct sw_buf *out)
+static void advise_use(const struct view *v, const struct volume_wait *w, const char *words,
+                       const char *option, struct sw_buf *out)
 {
     const struct volume_need *n = w->need;
 
     sw_buf_printf(out, "; %s \"swarm volume use %s", words, option);
     /* "--from" names a home. A copy that the task has only found is none yet. */
     if (n->home != NULL && n->home->n_users > 0 && volume_count_homes(n->record) > 1)
-        sw_buf_printf(out, "--from %s ", n->home->hostname);
+        sw_buf_printf(out, "--from %s ", node_argument_of_copy(v, n->home));
     sw_buf_printf(out, "%s/%s\"", w->target != NULL ? w->target : "NODE", n->name);
 }
 
@@ -88,7 +89,7 @@ static void advise_restore(const struct view *v, const struct volume_wait *w, st
         SW_CLEANUP(sw_free_ptr) char *saved_as = sw_backup_bind_name(n->name);
 
         sw_buf_printf(out, "--name NEW %s/%s\"", n->home->hostname, saved_as);
-        advise_use(w, "then copy the files of NEW to that path on a node, and run", "", out);
+        advise_use(v, w, "then copy the files of NEW to that path on a node, and run", "", out);
     } else if (w->reason == SW_REASON_VOLUME_DOWN) {
         sw_buf_printf(out, "--lost-node %s\"", n->home->hostname);
     } else if (volume_count_homes(n->record) > 1) {
@@ -109,7 +110,7 @@ static void advise_on_loss(const struct view *v, const struct volume_wait *w, st
                              : "; bring that node back if you can");
     if (home != NULL)
         advise_restore(v, w, out);
-    advise_use(w, "as a last resort, to start without the data, run", "--empty ", out);
+    advise_use(v, w, "as a last resort, to start without the data, run", "--empty ", out);
 }
 
 static void explain_home(const struct view *v, const struct volume_wait *w, const char *detail,
@@ -132,7 +133,7 @@ static void explain_home(const struct view *v, const struct volume_wait *w, cons
     if (w->reason == SW_REASON_VOLUME_DOWN || w->reason == SW_REASON_VOLUME_MISSING)
         advise_on_loss(v, w, out);
     else if (folder_is_name(name))
-        advise_use(w, "to run elsewhere, copy the folder and run", "", out);
+        advise_use(v, w, "to run elsewhere, copy the folder and run", "", out);
     else
         sw_buf_printf(out, "; to run elsewhere, run \"swarm volume move %s %s\"", name,
                       w->target != NULL ? w->target : "NODE");
@@ -152,11 +153,11 @@ void volume_answer_explain(const struct volume_answer *a, const char *detail, st
     if (w->reason == SW_REASON_VOLUME_HELD) {
         if (w->need->home != NULL)
             sw_buf_printf(out, "it %s on %s, but %s has other data", tense(w->need->home),
-                          w->need->home->hostname, w->hostname);
+                          node_argument_of_copy(a->question.view, w->need->home), w->hostname);
         else
             sw_buf_printf(out, "it has no current copy, and %s has one that may be out of date",
                           w->hostname);
-        advise_use(w, "choose one with", "", out);
+        advise_use(a->question.view, w, "choose one with", "", out);
         return;
     }
     if (w->lacks != NULL)

@@ -103,3 +103,31 @@ bool volume_machine_join(struct volume_batch *b, const struct volume_join *join)
     }
     return bytes > 0;
 }
+
+void volume_machine_unite(struct volume_batch *b, uint64_t second, const struct view_node *node)
+{
+    view_each(o, b->view, VIEW_VOLUME)
+    {
+        const Swarm__V1__Volume *stored = o->msg;
+        Swarm__V1__VolumeCopy *kept, *dropped;
+        Swarm__V1__Volume *record;
+
+        if (volume_copy_on(stored, second) == nullptr)
+            continue;
+        record = volume_batch_edit(b, stored->name);
+        kept = volume_copy_on(record, second);
+        dropped = volume_copy_on(record, node->o->key);
+        if (dropped != nullptr && kept->n_users == 0) {
+            dropped = kept;
+            kept = volume_copy_on(record, node->o->key);
+        }
+        if (dropped != nullptr)
+            volume_edit_bind_all(dropped, kept);
+        for (size_t i = record->n_copies; i-- > 0;) {
+            if (record->copies[i] == dropped)
+                volume_edit_remove_copy(record, i);
+        }
+        if (kept->node == second)
+            pass_on(record, kept, node);
+    }
+}

@@ -22,6 +22,10 @@ struct volume_join {
  */
 bool volume_machine_join(struct volume_batch *b, const struct volume_join *join);
 
+/** volume_machine_unite() - @node now runs on the disk that was listed as the node @second. Of two copies of a volume
+ * one remains: that of @second if a user has chosen it. */
+void volume_machine_unite(struct volume_batch *b, uint64_t second, const struct view_node *node);
+
 /** volume_machine_node() - the present node of the machine that has, or had, @copy; NULL if it has none. */
 const struct view_node *volume_machine_node(const struct view *v,
                                             const Swarm__V1__VolumeCopy *copy);

@@ -17,6 +17,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/rules/service/project_labels.h"
+#include "manager/view/node/argument.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
@@ -438,7 +439,7 @@ static enum volume_verdict judge(const struct placement *p, struct volume_wait *
     const struct volume_fit fit = fit_of(p->q, home->node);
     bool awaits_move;
 
-    w->hostname = home->hostname;
+    w->hostname = node_argument_of_copy(p->view, home);
     w->reason = SW_REASON_VOLUME_NODE_REFUSES;
     if (node == NULL)
         return judge_lost(p, w);
@@ -503,7 +504,7 @@ static bool go_to_data(const struct placement *p)
                     verdict = VOLUME_WAIT;
                 w.reason = SW_REASON_VOLUME_SPLIT;
                 w.limit_ns = 0;
-                w.target = view_node_name(view_node(p->view, a->node));
+                w.target = node_argument(p->view, view_node(p->view, a->node));
             }
             if (verdict == VOLUME_WAIT)
                 return wait_for(a, verdict, n->home->node, w);
@@ -554,7 +555,7 @@ static bool stay(const struct placement *p, const struct volume_need *n, uint64_
     if (volume_node_is_down(there) || fit.excluded != NULL || node_is_drained(there->n) ||
         !volume_answer_allows(p->answer, node))
         return false;
-    w.hostname = view_node_name(there);
+    w.hostname = node_argument(p->view, there);
     if (fit.refusal == NULL && (wanted_node(p) == 0 || wanted_node(p) == node) &&
         !was_rejected_on(p, node))
         return wait_for(p->answer, VOLUME_GO, node, w);
@@ -984,7 +985,7 @@ static void locate(const struct placement *p)
         /* With a limited wait, the placement marks the other copies as diverged. */
         if (holder != NULL &&
             volume_policy_wait_ns(p->view, p->spec, n->record, n->home) == SW_LOST_VOLUME_WAIT)
-            held = wait_of(SW_REASON_VOLUME_HELD, n, holder->hostname, NULL);
+            held = wait_of(SW_REASON_VOLUME_HELD, n, node_argument_of_copy(p->view, holder), NULL);
         a->is_independent &= is_independent(p, n);
     }
     if (wait_for_reports(p))

@@ -122,6 +122,43 @@ def test_tasks_wait_for_a_choice_when_the_original_returns(lab: Lab, joins: bool
     assert rows(lab, ORIGINAL).read_text() == "old, new"
 
 
+def let_a_namesake_take_over(lab: Lab) -> None:
+    """The clone has the original's hostname, and is the node when the original returns with newer data."""
+    start_database(lab)
+    clone_disk(lab)
+    pathlib.Path(f"/var/lib/swarm-lab/{lab.name}/{ORIGINAL}/volumes/db/_data/rows").write_text("old, new")
+    lab.env["LAB_HOSTNAME"] = "node2"
+    lab.run("start", CLONE)
+    wait_for("the clone as the node", lambda: lab.api("GET", "/nodes/node2")["Status"]["Addr"] == lab.ip(CLONE), 60)
+    assert wait_for("the clone's data", lambda: rows(lab, CLONE).read_text(), 60) == "old"
+    lab.run("start", ORIGINAL)
+    wait_for("the refusal", lambda: "swarm leave" in info(lab, ORIGINAL)["Error"])
+
+
+@pytest.mark.slow
+def test_advice_tells_machines_with_one_hostname_apart(lab: Lab) -> None:
+    let_a_namesake_take_over(lab)
+    swarm(lab, "leave", "--force", node=ORIGINAL)
+    join(lab, ORIGINAL)
+    switch, keep = wait_for("the advice", lambda: re.search(
+        r'to switch to that copy, run "swarm ([^"]+)"; to keep the present copy, run "swarm ([^"]+)"',
+        "\n".join(p.get("Detail", "") for p in lab.api("GET", "/problems")["Problems"]))).groups()
+    assert keep == f"volume use {info(lab, CLONE)['NodeID']}/db"
+    swarm(lab, *switch.split())
+    assert rows(lab, ORIGINAL).read_text() == "old, new"
+
+
+@pytest.mark.slow
+def test_original_that_is_told_to_be_the_node_again_has_one_node(lab: Lab) -> None:
+    let_a_namesake_take_over(lab)
+    lab.run("kill", CLONE, "all")
+    wait_for("the clone's end", lambda: ("node2", "ready") not in states(lab), 60)
+    swarm(lab, "join", lab.ip(1), node=ORIGINAL)
+    assert rows(lab, ORIGINAL).read_text() == "old, new"
+    assert states(lab) == [("node1", "ready"), ("node2", "ready")]
+    wait_for("no problem", lambda: lab.api("GET", "/problems")["Problems"] == [])
+
+
 def test_manager_that_joins_again_takes_the_place_of_its_vote(lab: Lab) -> None:
     join(lab, 2, "Manager")
     join(lab, 3, "Manager")

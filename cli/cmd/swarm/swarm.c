@@ -274,8 +274,8 @@ static int run_new_identity(struct cli *cli, const struct args *, struct sw_err 
     printf("This machine has a new identity, and joins as a node of its own.\n"
            "Its volumes stay on its disk. Those that have a home in the swarm become diverged "
            "copies,\n"
-           "which no task uses or waits for. To avoid that, remove them with \"%s volume rm\" "
-           "first.\n",
+           "which no task uses or waits for. If another machine has the data that you need,\n"
+           "you can remove them here with \"%s volume rm\" before this one joins.\n",
            cli->program);
     return 0;
 }

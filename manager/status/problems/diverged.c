@@ -7,6 +7,7 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/status/problems/disposable.h"
 #include "manager/view/description.h"
+#include "manager/view/node/argument.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
@@ -200,15 +201,6 @@ struct diverged diverged_find(const struct diverged_index *x, const struct view 
 
 /* ---- the description ------------------------------------------------------------------------- */
 
-const char *diverged_node_name(const struct view *v, const Swarm__V1__VolumeCopy *copy)
-{
-    const struct view_node *node = view_node(v, copy->node);
-
-    if (description_hostname_is_plain(copy->hostname))
-        return copy->hostname;
-    return node != NULL ? node->o->id : "another node";
-}
-
 /* Return: what must be done before @s can run on @node, followed by "and"; "" if nothing. */
 static const char *first_step(const struct view_service *s, const struct view_node *node)
 {
@@ -225,7 +217,7 @@ static void describe_copy(const struct view *v, const struct view_service *s,
                           struct sw_buf *out)
 {
     const struct view_node *node = view_node(v, d->copy->node);
-    const char *name = diverged_node_name(v, d->copy);
+    const char *name = node_argument_of_copy(v, d->copy);
 
     sw_buf_puts(out, volume_copy_holds(d->copy) ? "but its tasks wait because of other data "
                                                 : "without the data ");
@@ -238,7 +230,7 @@ static void describe_copy(const struct view *v, const struct view_service *s,
     sw_buf_printf(out, "on %s; to switch to that copy, %srun \"swarm volume use ", name,
                   first_step(s, node));
     if (home != NULL && (volume_count_homes(d->record) > 1 || !volume_copy_concerns(d->copy, home)))
-        sw_buf_printf(out, "--from %s ", diverged_node_name(v, home));
+        sw_buf_printf(out, "--from %s ", node_argument_of_copy(v, home));
     sw_buf_printf(out, "%s/%s\"", name, d->record->name);
 }
 
@@ -251,11 +243,11 @@ void diverged_describe(const struct view *v, const struct view_service *s, const
 
     sw_buf_printf(out, "it uses %s %s ", folder_noun(name), name);
     if (home != NULL)
-        sw_buf_printf(out, "on %s, ", diverged_node_name(v, home));
+        sw_buf_printf(out, "on %s, ", node_argument_of_copy(v, home));
     describe_copy(v, s, d, home, out);
     if (home != NULL && home->node != 0)
         sw_buf_printf(out, "; to keep the present copy, run \"swarm volume use %s/%s\"",
-                      diverged_node_name(v, home), name);
+                      node_argument_of_copy(v, home), name);
     /* See volume_decide_others(): a copy is not retired for one without data. */
     if (home != NULL && home->node != 0 && !volume_copy_holds(d->copy) &&
         !(folder_is_name(name) ? home->has_data : home->written))
@@ -302,6 +294,7 @@ const char *diverged_task_note(const struct view *v, const struct view_task *t, 
     if (first_step(t->service, view_node(v, copy->node))[0] != '\0')
         return t->t->volume->note;
     sw_buf_clear(text);
-    sw_buf_printf(text, "%s; %s is available now", t->t->volume->note, diverged_node_name(v, copy));
+    sw_buf_printf(text, "%s; %s is available now", t->t->volume->note,
+                  node_argument_of_copy(v, copy));
     return sw_buf_str(text);
 }

@@ -56,10 +56,6 @@ struct diverged diverged_find(const struct diverged_index *x, const struct view 
 void diverged_describe(const struct view *v, const struct view_service *s, const struct diverged *d,
                        struct sw_buf *out);
 
-/** diverged_node_name() - the node of @copy as an argument of a command: its hostname, or its ID if
- * the hostname has a special meaning for a shell or a terminal. Borrowed. */
-const char *diverged_node_name(const struct view *v, const Swarm__V1__VolumeCopy *copy);
-
 /** diverged_task_note() - the note of a task that was placed without its data. NULL for
  * other tasks, and once a user has decided which copy counts. It is borrowed from @t, or from
  * @text if the node with the data has become available since. */

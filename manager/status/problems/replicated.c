@@ -9,6 +9,7 @@
 #include "manager/status/problems/nodes.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/waits.h"
+#include "manager/view/node/argument.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/conversion.h"
@@ -29,7 +30,7 @@ static void add_conflict(struct resource_search *s, const char *name,
         return;
     text = sw_asprintf("the copy on %s may have writes that %s lacks: choose one with \"swarm "
                        "volume promote --accept-data-loss NODE/%s\", which overwrites the other",
-                       view_node_name(n), record->primary_hostname, name);
+                       node_argument(s->view, n), record->primary_hostname, name);
     resource_problem_add(s, "conflict", name, state_ms(record->diverged_ns), text);
 }
 

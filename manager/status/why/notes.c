@@ -13,6 +13,7 @@
 #include "manager/status/problems/verdict/input.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/each.h"
+#include "manager/view/node/argument.h"
 #include "manager/view/predicates.h"
 #include "manager/view/stack/compose.h"
 #include "manager/view/status.h"
@@ -164,7 +165,7 @@ static void advise_on_backup(const struct view *v, const Swarm__V1__Volume *reco
 
         n_current += copy->n_users > 0;
         if (copy->n_users > 0 && view_node(v, copy->node) == view_node(v, awaited->node))
-            source = source == NULL ? diverged_node_name(v, copy) : "FORMER-NODE";
+            source = source == NULL ? node_argument_of_copy(v, copy) : "FORMER-NODE";
     }
     sw_buf_puts(out, out->len > 0 ? "; " : "");
     sw_buf_puts(out, "to continue from a scheduled backup, run \"swarm volume restore ");
@@ -194,11 +195,11 @@ void why_volume_advice(const struct view *v, const struct inspect_volume *awaite
             continue;
         if (n++ < COPIES_NAMED_MAX)
             sw_buf_printf(out, "%s%s (%s%s)", n == 1 ? "other copies: " : ", ",
-                          diverged_node_name(v, copy),
+                          node_argument_of_copy(v, copy),
                           copy->n_users > 0 ? "used by other tasks" : volume_copy_state(copy),
                           is_down ? ", down" : "");
         if (!is_down && copy->n_users == 0 && volume_node_is_down(node))
-            choice = choice == NULL ? diverged_node_name(v, copy) : "NODE";
+            choice = choice == NULL ? node_argument_of_copy(v, copy) : "NODE";
     }
     if (n > COPIES_NAMED_MAX)
         sw_buf_printf(out, " and %zu more", n - COPIES_NAMED_MAX);

@@ -12,6 +12,7 @@
 #include "manager/view/description.h"
 #include "manager/view/each.h"
 #include "manager/view/label/list.h"
+#include "manager/view/node/argument.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
@@ -58,9 +59,7 @@ bool check_is_tied_home(const struct view *v, const Swarm__V1__VolumeCopy *copy)
 
 const char *check_node_word(const struct view *v, uint64_t node)
 {
-    const struct view_node *n = view_node(v, node);
-
-    return description_hostname_is_plain(node_hostname(n->n)) ? node_hostname(n->n) : n->o->id;
+    return node_argument(v, view_node(v, node));
 }
 
 const char *check_stack_of_mount(const Swarm__V1__Mount *m)

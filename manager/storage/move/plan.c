@@ -10,6 +10,7 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/description.h"
 #include "manager/view/each.h"
+#include "manager/view/node/argument.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/status.h"
@@ -300,12 +301,6 @@ static int check_user(const struct move_plan *p, const struct move_user *u,
     return 0;
 }
 
-static const char *command_argument(const struct view_node *node)
-{
-    return description_hostname_is_plain(node_hostname(node->n)) ? node_hostname(node->n)
-                                                                 : node->o->id;
-}
-
 /* Return: where @spec mounts the folder @name, or NULL. A source with a template counts if none matches. */
 static const char *folder_target(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                                  const char *name)
@@ -356,7 +351,7 @@ int plan_check_group(const struct move_plan *p, uint64_t target, struct sw_err *
             err, SW_E_PRECONDITION,
             "node %s has not reported its volumes since the restore: start it, or run "
             "\"swarm node rm --force %s\"",
-            node_hostname(silent->n), command_argument(silent));
+            node_hostname(silent->n), node_argument(p->view, silent));
     for (size_t i = 0; i < p->n_group; i++) {
         const char *name = p->group[i];
         const Swarm__V1__Volume *record = volume_record(p->view, name);
@@ -369,7 +364,7 @@ int plan_check_group(const struct move_plan *p, uint64_t target, struct sw_err *
                               "%s has other data in %s %s; to keep the current copy, run \"swarm "
                               "volume use %s/%s\"",
                               holder->hostname, folder_noun(name), name,
-                              command_argument(p->source), name);
+                              node_argument(p->view, p->source), name);
         if (copy != NULL && copy->n_users == 0 && copy->has_data && volume_has_current_copy(record))
             return sw_err_set(err, SW_E_PRECONDITION,
                               "the copy of volume %s on %s is not the current one", name,
@@ -507,7 +502,8 @@ static int check_existing(const struct move_plan *p, const struct view_node *tar
             err, SW_E_CONFLICT,
             "node %s already has another replica's volume; to give up this one and let both write "
             "to that, run \"swarm volume use --from %s %s/%s\"",
-            node_hostname(target->n), command_argument(p->source), command_argument(target), name);
+            node_hostname(target->n), node_argument(p->view, p->source),
+            node_argument(p->view, target), name);
     if (copy != NULL && copy->n_users > 0)
         return sw_err_set(err, SW_E_CONFLICT,
                           "node %s already has a volume named %s, which is current for service %s",
@@ -520,11 +516,11 @@ static int check_existing(const struct move_plan *p, const struct view_node *tar
             err, SW_E_CONFLICT,
             "node %s already has a diverged copy: remove it if you do not need its data, or "
             "give up the current one with \"swarm volume use %s/%s\"",
-            node_hostname(target->n), command_argument(target), name);
+            node_hostname(target->n), node_argument(p->view, target), name);
     return sw_err_set(err, SW_E_CONFLICT,
                       "node %s already has a volume named %s: if you do not need its data, run "
                       "\"swarm volume rm %s/%s\"",
-                      node_hostname(target->n), name, command_argument(target), name);
+                      node_hostname(target->n), name, node_argument(p->view, target), name);
 }
 
 int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,

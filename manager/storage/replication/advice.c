@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * advice.c - the next step for the administrator of a volume that is not well. */
 #include "manager/storage/replication/loop.h"
+#include "manager/view/node/argument.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/record.h"
@@ -26,7 +27,7 @@ static void add_last_resort(const struct review *w, uint64_t node, struct sw_buf
         sw_buf_printf(out, "run " RESTORE, w->volume->name);
     else
         sw_buf_printf(out, "run \"swarm volume promote --accept-data-loss %s/%s\"",
-                      view_node_name(n), w->volume->name);
+                      node_argument(w->r->view, n), w->volume->name);
 }
 
 static void advise_on_lost_node(const struct review *w, const struct replica_input *in,
@@ -71,7 +72,7 @@ static void advise_on_unavailable(const struct review *w, const struct replica_i
     } else if (!replicated_volume_is_confirmed(w->r->view, record) && unreported != nullptr &&
                volume_node_is_down(unreported)) {
         sw_buf_printf(out, "start %s; if it is gone for good, run \"swarm node rm %s\"",
-                      view_node_name(unreported), view_node_name(unreported));
+                      view_node_name(unreported), node_argument(w->r->view, unreported));
     } else if (record->damaged) {
         sw_buf_printf(out, "run \"swarm volume repair %s\", which can lose files, or " RESTORE,
                       w->volume->name, w->volume->name);

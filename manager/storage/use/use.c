@@ -8,6 +8,7 @@
 #include "common/base/macro.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/each.h"
+#include "manager/view/node/argument.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
@@ -118,8 +119,9 @@ static int switch_users(struct use *u, const Swarm__V1__Volume *record, Swarm__V
             sw_strs_take(&u->notes,
                          sw_asprintf("service %s now uses %s%s %s on %s instead of the copy on %s",
                                      s->s->spec->annotations->name, to->has_data ? "" : "an empty ",
-                                     folder_noun(record->name), record->name, to->hostname,
-                                     from->hostname));
+                                     folder_noun(record->name), record->name,
+                                     node_argument(u->batch.view, u->node),
+                                     node_argument_of_copy(u->batch.view, from)));
     }
     if (is_for_one_replica(record, from, to)) {
         volume_edit_bind(from, to, (struct volume_slot){ from->users[0]->service, to->slot });

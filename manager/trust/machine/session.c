@@ -7,6 +7,7 @@
 #include "manager/view/node/machine.h"
 #include "manager/view/node/removal.h"
 #include "manager/view/predicates.h"
+#include "manager/volume/machine.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 
@@ -44,8 +45,13 @@ void machine_register(const struct view *v, const Swarm__V1__Node *was, Swarm__V
     if (machine == 0 || (holder != nullptr && !node_has_returned(holder->n)))
         return;
     /* A user has told the machine that returned to be the node again. It was given a node of its own meanwhile. */
-    if (holder != nullptr)
-        node_remove_replaced(x, v, holder, view_time(v));
+    if (holder != nullptr) {
+        struct volume_batch b = { .view = v, .now_ns = view_time(v), .txn = x };
+
+        node_remove_replaced(x, v, holder, b.now_ns);
+        volume_machine_unite(&b, holder->o->key, view_node(v, was->meta->key));
+        volume_batch_write(&b, false);
+    }
     machine_unbind(x, v, was);
     machine_bind(x, v, machine, was->meta->key);
     pb_set_bytes(&now->machine_key, machine_key.data, machine_key.len);

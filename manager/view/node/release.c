@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "manager/view/description.h"
 #include "manager/view/each.h"
+#include "manager/view/node/argument.h"
 
 static uint32_t release_of(const Swarm__V1__NodeDescription *d)
 {
@@ -19,10 +20,8 @@ int release_check(const struct view *v, const char *what, struct sw_err *err)
         return 0;
     view_each_node(n, v)
     {
-        const char *hostname = description_hostname(n->n->description);
-
         if (release_of(n->n->description) < SW_RELEASE)
-            sw_strs_add(&missing, hostname[0] != '\0' ? hostname : n->o->id);
+            sw_strs_add(&missing, node_argument(v, n));
     }
     /* With none missing, the number is about to be stored, and release_admit() already applies it. */
     return missing.n > 0 ? sw_release_refuse(what, &missing, err) : 0;

@@ -8,6 +8,7 @@
 #include "common/rules/plugin_name.h"
 #include "common/rules/task_status.h"
 #include "manager/view/description.h"
+#include "manager/view/node/argument.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/tasks.h"
@@ -110,7 +111,7 @@ int replicated_source_check_copy(const struct view *v, const char *name,
     return sw_err_set(err, SW_E_PRECONDITION,
                       "the copy on %s may not have the latest data\n"
                       "  To continue with it anyway, run: swarm volume use %s/%s",
-                      view_node_name(holder), view_node_name(holder), name);
+                      view_node_name(holder), node_argument(v, holder), name);
 }
 
 bool replicated_mount_explain_invalid(const struct view *v, const struct view_task *t,

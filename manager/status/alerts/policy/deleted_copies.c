@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "manager/status/problems/diverged.h"
+#include "manager/view/node/argument.h"
 
 static bool was_removed_by_user(const struct view *v, const Swarm__V1__VolumeCopy *copy)
 {
@@ -36,7 +37,7 @@ static void add_user(void *arg, const Swarm__V1__VolumeUser *user)
     *e = (struct deleted_copy){
         o->key, view_time(d->view) / SW_NS_PER_MS,
         sw_asprintf("the diverged copy of volume %s on %s was removed, and its data is lost",
-                    d->record->name, diverged_node_name(d->view, d->copy))
+                    d->record->name, node_argument_of_copy(d->view, d->copy))
     };
     d->all->next = (d->all->next + 1) % DELETED_COPIES_MAX;
 }
