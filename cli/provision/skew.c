@@ -17,6 +17,20 @@ static const char *name_of(const json_t *node)
                   *js_str(node, "Description.Hostname") != '\0' ? "Description.Hostname" : "ID");
 }
 
+/* The former node of a machine has the hostname of the present one. */
+static const char *unique_name_of(const json_t *nodes, const json_t *node)
+{
+    const json_t *other;
+    size_t i;
+
+    json_array_foreach(nodes, i, other)
+    {
+        if (other != node && strcmp(name_of(other), name_of(node)) == 0)
+            return js_str(node, "ID");
+    }
+    return name_of(node);
+}
+
 bool skew_is_over(const json_t *cluster)
 {
     return js_int(cluster, "Release") >= SW_RELEASE;
@@ -36,7 +50,7 @@ int skew_check_deploy(const json_t *nodes, struct sw_err *err)
     json_array_foreach(nodes, i, node)
     {
         if (sw_release_of_version(version_of(node)) < SW_RELEASE)
-            sw_strs_insert(&missing, name_of(node));
+            sw_strs_insert(&missing, unique_name_of(nodes, node));
     }
     return missing.n > 0 ? sw_release_refuse("a deploy", &missing, err) : 0;
 }

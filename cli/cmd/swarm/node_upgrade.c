@@ -139,12 +139,35 @@ static int choose_package(struct upgrade *u, struct machine *m, const struct fac
     return 0;
 }
 
+/* 2.0 lists a machine once for each join. A login for a former node would lead to the present one. */
+static bool has_no_machine(const json_t *nodes, const json_t *node)
+{
+    const json_t *other;
+    size_t i;
+
+    if (js_is(node, "Status.State", "ready"))
+        return false;
+    json_array_foreach(nodes, i, other)
+    {
+        if (js_is(other, "Status.State", "ready") && js_is(node, "Status.State", "down") &&
+            js_is(other, "Status.Addr", js_str(node, "Status.Addr")))
+            return true;
+    }
+    return js_is(node, "Status.Reason", "left");
+}
+
 static int prepare(struct upgrade *u, const json_t *node, struct sw_err *err)
 {
     SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
     const char *path = NULL;
     struct facts facts = { 0 };
 
+    if (args_bool(u->args, "all") && has_no_machine(u->nodes, node)) {
+        escape_print_line(stdout,
+                          "%s: skipping node %s, which has left or whose address another node has",
+                          node_hostname(node), js_str(node, "ID"));
+        return 0;
+    }
     if (is_up_to_date(u, node))
         return skip_node(u, node, err);
     if (node_login_open(u->cli, u->args, &u->setup, node, &m, &facts, err) < 0)

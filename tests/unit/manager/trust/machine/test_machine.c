@@ -4,6 +4,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -93,6 +94,15 @@ static const Swarm__V1__Node *stored(uint64_t node)
     return view_node_msg(view_node(m.view, node));
 }
 
+static const Swarm__V1__Node *present(uint64_t node)
+{
+    const Swarm__V1__Node *n = stored(node);
+
+    if (n == nullptr)
+        abort();
+    return n;
+}
+
 static void set_state(uint64_t node, Swarm__V1__NodeState state)
 {
     struct txn *x = model_begin(&m);
@@ -167,12 +177,12 @@ static void new_node_has_the_labels_but_not_the_drain_of_the_former(void **)
     set_state(former, NODE_STATE(DOWN));
     node = join(joiner('a', 0, THERE));
     assert_int_equal(count_nodes(), 1);
-    assert_string_equal(view_label(stored(node)->spec->annotations, "disk"), "ssd");
-    assert_null(view_label(stored(node)->spec->annotations, "swarm.ssh"));
+    assert_string_equal(view_label(present(node)->spec->annotations, "disk"), "ssd");
+    assert_null(view_label(present(node)->spec->annotations, "swarm.ssh"));
     assert_string_equal(resource_after(m.view, RESOURCE_BACKUP_VOLUME, 0)->name,
                         view_node(m.view, node)->o->id);
     assert_true(node_is_active(stored(node)));
-    assert_false(node_was_never_here(stored(node))); /* so a failed join keeps the labels */
+    assert_false(node_was_never_here(present(node))); /* so a failed join keeps the labels */
     assert_int_equal(node_replacement(m.view, former)->o->key, node);
 }
 
@@ -238,7 +248,7 @@ static void repeated_join_replaces_the_first_but_a_late_first_one_nothing(void *
     node = join(joiner('a', 0, HERE));
     assert_int_equal(join(late), 0);
     assert_int_equal(count_nodes(), 1);
-    assert_true(node_was_never_here(stored(node)));
+    assert_true(node_was_never_here(present(node)));
 }
 
 static void clones_that_join_together_do_not_replace_each_other(void **)
@@ -294,7 +304,7 @@ static struct sw_id id_of(uint64_t node)
 {
     struct sw_id id;
 
-    memcpy(id.b, stored(node)->meta->id.data, sizeof(id.b));
+    memcpy(id.b, present(node)->meta->id.data, sizeof(id.b));
     return id;
 }
 
@@ -431,8 +441,35 @@ static void upgrade_removes_former_nodes_and_passes_their_labels_on(void **)
     model_node_label(&m, third, "zone", "new");
     upgrade();
     assert_int_equal(count_nodes(), 1);
-    assert_string_equal(view_label(stored(third)->spec->annotations, "disk"), "ssd");
-    assert_string_equal(view_label(stored(third)->spec->annotations, "zone"), "new");
+    assert_string_equal(view_label(present(third)->spec->annotations, "disk"), "ssd");
+    assert_string_equal(view_label(present(third)->spec->annotations, "zone"), "new");
+}
+
+static uint64_t named_member_of_2_0(const char *hostname, const char *address)
+{
+    const uint64_t node = member_of_2_0(7, address);
+    struct txn *x = model_begin(&m);
+
+    pb_set_string(&txn_edit_node(x, view_node(m.view, node))->description->hostname, hostname);
+    model_commit(&m, x);
+    return node;
+}
+
+static void upgrade_does_not_give_a_former_node_to_a_clone(void **)
+{
+    const uint64_t former = named_member_of_2_0("a", HERE);
+    uint64_t clone, node;
+
+    model_node_label(&m, former, "disk", "ssd");
+    set_state(former, NODE_STATE(DOWN));
+    clone = named_member_of_2_0("b", THERE);
+    upgrade();
+    assert_non_null(stored(former));
+    node = named_member_of_2_0("a", "10.0.0.3:7946");
+    upgrade();
+    assert_null(stored(former));
+    assert_null(view_label(present(clone)->spec->annotations, "disk"));
+    assert_string_equal(view_label(present(node)->spec->annotations, "disk"), "ssd");
 }
 
 static void clones_that_have_run_together_stay_two_machines_even_if_one_is_down(void **)
@@ -471,6 +508,7 @@ int main(void)
         T(downgraded_machine_replaces_its_node_only_from_its_address),
         T(upgrade_does_not_take_an_original_that_returns_for_the_successor_of_its_clone),
         T(upgrade_removes_former_nodes_and_passes_their_labels_on),
+        T(upgrade_does_not_give_a_former_node_to_a_clone),
         T(clones_that_have_run_together_stay_two_machines_even_if_one_is_down),
     };
 
