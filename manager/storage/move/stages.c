@@ -14,6 +14,7 @@
 #include "manager/storage/move/record.h"
 #include "manager/storage/move/transfer.h"
 #include "manager/view/job/one_off.h"
+#include "manager/view/node/machine.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
@@ -153,9 +154,14 @@ static bool is_still_possible(const struct move *m)
     return r == 0;
 }
 
-static int check_node(const struct view_node *node, const char *hostname,
+static int check_node(const struct move *m, uint64_t key, const char *hostname,
                       const struct node_report *report, struct sw_err *err)
 {
+    const struct view_node *node = view_node(m->s->view, key);
+
+    if (node == nullptr && node_replacement(m->s->view, key) != nullptr)
+        return sw_err_set(err, SW_E_UNAVAILABLE, "node %s has joined again as a new node",
+                          hostname);
     if (volume_node_is_down(node))
         return sw_err_set(err, SW_E_UNAVAILABLE, "node %s %s", hostname,
                           node == NULL ? "was removed" : "is down");
@@ -197,8 +203,10 @@ static bool abort_on_failure(const struct move *m)
 {
     struct sw_err err;
 
-    if (check_node(m->source, m->record->source_hostname, &m->reports->source, &err) == 0 &&
-        check_node(m->target, m->record->target_hostname, &m->reports->target, &err) == 0 &&
+    if (check_node(m, m->record->source, m->record->source_hostname, &m->reports->source, &err) ==
+            0 &&
+        check_node(m, m->record->target, m->record->target_hostname, &m->reports->target, &err) ==
+            0 &&
         check_target_connected(m, &err) == 0 && check_deadline(m, &err) == 0)
         return false;
     abort_move(m, err.msg);
@@ -366,9 +374,9 @@ static void on_committed(const struct move *m)
     if (!can_undo && (m->source != NULL || txn_len(m->s->txn) > 0))
         return;
     if (m->target == NULL)
-        (void)sw_err_set(&why, SW_E_UNAVAILABLE, "node %s was removed", move->target_hostname);
+        (void)check_node(m, move->target, move->target_hostname, &m->reports->target, &why);
     else
-        (void)check_node(m->source, move->source_hostname, &m->reports->source, &why);
+        (void)check_node(m, move->source, move->source_hostname, &m->reports->source, &why);
     abort_move(m, why.msg);
     if (can_undo)
         transfer_undo(m->s->view, move, m->s->now_ns, m->s->txn);

@@ -529,6 +529,25 @@ static void removing_the_target_before_it_has_installed_returns_the_task(void **
     assert_runs_on(db, 0);
 }
 
+static void error_says_that_the_target_has_joined_again(void **)
+{
+    Swarm__V1__ReplacedNode former = SWARM__V1__REPLACED_NODE__INIT;
+    Swarm__V1__Node *successor;
+    struct txn *x;
+
+    (void)database(NULL);
+    move_until(0, 1, MOVE_STAGE(COMMITTED));
+    fail_node(1);
+    former.key = w.nodes[1].key;
+    x = model_begin(&w.m);
+    successor = txn_edit_node(x, view_node(w.m.view, w.nodes[2].key));
+    pb_add(&successor->n_replaced, &successor->replaced, pb_clone(&former));
+    model_commit(&w.m, x);
+    model_node_remove(&w.m, former.key);
+    until_stage(MOVE_STAGE(ABORTED));
+    assert_string_equal(world_last_move(&w)->error, "node n1 has joined again as a new node");
+}
+
 static void source_keeps_its_old_copy_if_the_target_was_removed(void **state)
 {
     Swarm__V1__Service *s = build_service("db", 1);
@@ -1876,6 +1895,7 @@ int main(void)
         TEST(target_confirms_its_step_to_a_new_leader_before_the_final_pass),
         TEST(report_of_a_third_node_is_ignored),
         TEST(removing_the_target_before_it_has_installed_returns_the_task),
+        TEST(error_says_that_the_target_has_joined_again),
         TEST(source_keeps_its_old_copy_if_the_target_was_removed),
         TEST(stopped_task_does_not_wait_for_a_disconnected_target),
         TEST(task_waits_for_a_node_that_died_after_its_last_report),
