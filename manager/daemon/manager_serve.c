@@ -20,6 +20,7 @@
 #include "manager/view/each.h"
 #include "manager/view/node/machine.h"
 #include "manager/view/node_index.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 #include "swarm/v1/volume_need.pb-c.h"
 
@@ -180,6 +181,20 @@ static void on_renew(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, 
         ca_on_renew(s, bytes, len, m->ca);
 }
 
+/* A node calls twice: before it stops its tasks, and afterwards. It repeats the second call until it succeeds. */
+static void finish_leave(struct manager *m, struct sw_rpc_stream *s, const struct view_node *n)
+{
+    Swarm__V1__Empty empty = SWARM__V1__EMPTY__INIT;
+
+    dispatcher_end_lease(m->dispatcher, n->o->key);
+    if (n->n->manager != nullptr)
+        manager_refuse(s, SW_E_UNAVAILABLE, "the node is still a member of Raft");
+    else if (!node_is_down(n->n))
+        manager_refuse(s, SW_E_UNAVAILABLE, "the node is not down yet");
+    else
+        sw_rpc_reply_msg(s, &empty.base);
+}
+
 static void on_leave(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     struct manager *m = arg;
@@ -188,6 +203,8 @@ static void on_leave(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, 
     /* The caller has ended its session. If one remains, a clone of its machine may have it. */
     if (n != NULL && dispatcher_conn(m->dispatcher, n->o->key) != NULL)
         manager_refuse(s, SW_E_UNAVAILABLE, "the node still has a session");
+    else if (n != nullptr && m->leading && node_reason(n->n) == NODE_REASON(LEFT))
+        finish_leave(m, s, n);
     else
         ca_on_leave(s, bytes, len, m->ca);
 }

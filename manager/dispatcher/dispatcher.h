@@ -56,6 +56,8 @@ void dispatcher_leader_failed(struct dispatcher *d, uint64_t raft_id, int64_t de
 /** dispatcher_wait_longer() - extend that grace period by @ns. Call it right after
  * dispatcher_start(). */
 void dispatcher_wait_longer(struct dispatcher *d, int64_t ns);
+/** dispatcher_end_lease() - @node has left and has stopped its tasks: mark it as down now, unless it has a session. */
+void dispatcher_end_lease(struct dispatcher *d, uint64_t node);
 /** dispatcher_note_restore() - Cluster.restored_ns has been committed: write it to the nodes that already
  * have a session. */
 void dispatcher_note_restore(struct dispatcher *d);

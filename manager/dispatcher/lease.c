@@ -564,6 +564,16 @@ void dispatcher_leader_failed(struct dispatcher *d, uint64_t raft_id, int64_t de
     }
 }
 
+void dispatcher_end_lease(struct dispatcher *d, uint64_t node)
+{
+    struct session *s = sw_map_get(&d->by_node, node);
+
+    if (s == nullptr || s->stream != nullptr || s->lease.state == LEASE_NONE)
+        return;
+    lease_fini(s);
+    register_down(s);
+}
+
 void dispatcher_wait_longer(struct dispatcher *d, int64_t ns)
 {
     sw_list_each(l, &d->sessions)

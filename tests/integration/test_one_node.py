@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A machine has one node: a join replaces the former one, and a copy of the machine does not."""
+import concurrent.futures
 import pathlib
 import re
 import subprocess
@@ -70,6 +71,7 @@ def test_join_replaces_the_former_node_and_a_clone_is_refused(lab: Lab) -> None:
     start_database(lab)
     former = info(lab, ORIGINAL)["NodeID"]
     swarm(lab, "leave", node=ORIGINAL)
+    assert states(lab) == [("node1", "ready"), ("node2", "down")]
     clone_disk(lab)
     lab.run("start", ORIGINAL)
     join(lab, ORIGINAL)
@@ -162,9 +164,43 @@ def test_original_that_is_told_to_be_the_node_again_has_one_node(lab: Lab) -> No
 def test_manager_that_joins_again_takes_the_place_of_its_vote(lab: Lab) -> None:
     join(lab, 2, "Manager")
     join(lab, 3, "Manager")
-    swarm(lab, "leave", "--force", node=3)
+    lab.run("partition", 3)  # so that it is not demoted
+    left = swarm(lab, "leave", "--force", node=3)
+    assert "was kept in" in left.stderr and "still counts for their quorum" in left.stderr
+    lab.run("heal")
+    assert "ManagerStatus" in lab.api("GET", "/nodes/node3")
     join(lab, 3, "Manager")
     assert states(lab) == [("node1", "ready"), ("node2", "ready"), ("node3", "ready")]
     assert all(n["ManagerStatus"]["Reachability"] == "reachable" for n in lab.nodes())
     lab.run("kill", 2, "all")  # with the former vote, two of four would be left
     wait_for("a write", lambda: lab.api("POST", "/secrets/create", {"Name": "s", "Data": "eA=="}), 30)
+
+
+def test_one_of_two_managers_leaves_and_the_other_keeps_the_quorum(lab: Lab) -> None:
+    def leave(node: int, other: int) -> None:
+        assert swarm(lab, "leave", "--force", node=node).stderr == ""
+        former = lab.api("GET", f"/nodes/node{node}", node=other)
+        assert (former["Spec"]["Role"], former["Status"]["State"]) == ("worker", "down")
+        assert "ManagerStatus" not in former
+        swarm(lab, "node", "update", "--label-add", "disk=ssd", f"node{node}", node=other)
+
+    join(lab, 2, "Manager")
+    leave(2, other=1)
+    join(lab, 2, "Manager")
+    assert lab.api("GET", "/nodes/node2")["Spec"]["Labels"] == {"disk": "ssd"}
+    assert lab.api("GET", "/nodes/node1")["ManagerStatus"]["Leader"]
+    leave(1, other=2)
+
+
+def test_leave_cancels_a_join(lab: Lab) -> None:
+    token = lab.api("GET", "/swarm")["JoinTokens"]["Worker"]
+    lab.run("partition", 2)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        joining = pool.submit(swarm, lab, "join", "--token", token, lab.ip(1), node=2, fails=True, timeout=30)
+        wait_for("the join", lambda: info(lab, 2)["LocalNodeState"] == "pending")
+        swarm(lab, "leave", node=2)
+        assert info(lab, 2)["LocalNodeState"] == "inactive"
+        assert 'canceled by "swarm leave"' in joining.result().stderr
+    lab.run("heal")
+    join(lab, 2)
+    assert states(lab) == [("node1", "ready"), ("node2", "ready")]

@@ -120,7 +120,9 @@ def test_one_demoted_while_it_was_away_comes_back_as_a_worker(lab):
 def test_a_manager_that_left_is_removed_by_demoting_it(lab):
     leader = wait_for("a leader", lab.leader, 20)
     number = next(i for i in (1, 2, 3) if i != leader)
+    lab.run("partition", number)  # otherwise the leave demotes it
     lab.api("POST", "/swarm/leave?force=true", node=number, timeout=40)
+    lab.run("heal")
     n = node_of(lab, number, leader)
     with pytest.raises(ApiError) as e:
         lab.api("DELETE", f"/nodes/{n['ID']}?force=true", node=leader)

@@ -86,7 +86,7 @@ void enter_ready(struct member *m)
         fail_request(m, &err);
 }
 
-static void on_withdrawn(struct member *m)
+static void on_withdrawn(struct member *m, int)
 {
     struct sw_err err = m->member_request.why;
 
@@ -299,6 +299,11 @@ static void try_next(struct member *m, const struct sw_err *last)
         (m->member_request.next_remote > 0 &&
          (last->code == SW_E_INVALID || last->code == SW_E_PERMISSION ||
           last->code == SW_E_CRYPTO || last->code == SW_E_SEQUENCE))) {
+        if (last->code == SW_E_NO_LEADER)
+            (void)sw_err_set(&err, last->code,
+                             "%.90s. Try again. If most managers are gone permanently, first run "
+                             "\"swarm init --force-new-cluster\" on one that remains.",
+                             last->msg);
         fail_request(m, &err);
         return;
     }
@@ -361,6 +366,21 @@ static int begin_join(struct member *m, const json_t *body, struct sw_err *err)
     (void)sw_err_set(err, SW_E_UNAVAILABLE, "no manager answered");
     try_next(m, err);
     return 0;
+}
+
+/* A manager that is being added to Raft is not interrupted, because the others may already need its vote. */
+bool enter_cancel_join(struct member *m)
+{
+    const struct sw_err canceled = { SW_E_UNAVAILABLE, "the join was canceled by \"swarm leave\"" };
+    const struct member_request *r = &m->member_request;
+
+    if (r->begin == begin_join || r->join != nullptr)
+        fail_request(m, &canceled);
+    else if (m->state == MEMBER_IN && r->n_remotes > 0)
+        member_request_end(m, nullptr, &canceled);
+    else
+        return false;
+    return true;
 }
 
 int member_renew_machine(struct member *m, struct sw_err *err)

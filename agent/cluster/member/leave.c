@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * leave.c - "swarm leave": tell the leader, stop the tasks, stop the manager, remove the networks, and
- * remove the membership files, in this order.
+ * leave.c - "swarm leave": tell the leader, stop the tasks, tell the leader again, stop the manager,
+ * remove the networks, and remove the membership files, in this order.
  *
- * A manager needs --force. If its copy of the swarm's state may be the last, it is kept aside. */
+ * A manager needs --force. It runs until the leader has removed it from Raft, because that change may
+ * need its vote. If its copy of the swarm's state may be the last, it is kept aside. */
 #include <errno.h>
 #include <string.h>
 
@@ -41,8 +42,8 @@ static int check(const struct member *m, struct sw_err *err)
     if (session_is_up(m->session))
         return sw_err_set(
             err, SW_E_PRECONDITION,
-            "%s Demote it first (`node demote`), so that the other managers don't need "
-            "it for quorum. Use `--force` to suppress this message.",
+            "%s Demote it first (`swarm node demote`), so that the other managers don't need "
+            "it for quorum, or use `--force`, which demotes it while it leaves.",
             what);
     return sw_err_set(err, SW_E_PRECONDITION,
                       "%s The swarm has no leader now, and this node's copy of its state, which "
@@ -85,10 +86,26 @@ static char *kept_state_warning(const struct member *m)
         dir, dir, m->o.state_dir, dir);
 }
 
+/* Return: release with sw_free(); NULL if there is nothing to say. */
+static char *leave_warning(const struct member *m)
+{
+    SW_CLEANUP(sw_free_ptr) char *kept = kept_state_warning(m);
+    char id[SW_ID_CHARS + 1];
+
+    if (!m->keeps_vote)
+        return sw_steal(kept);
+    sw_id_format(member_active_node_id(m), id);
+    return sw_asprintf(
+        "If the other managers have not removed this node, it still counts for their quorum. "
+        "In that case, run \"swarm node demote %s\" on one of them, or \"swarm init "
+        "--force-new-cluster\" if their quorum is lost permanently.%s%s",
+        id, kept != nullptr ? " " : "", kept != nullptr ? kept : "");
+}
+
 static void on_purged(void *arg, const struct sw_err *err)
 {
     struct member *m = arg;
-    SW_CLEANUP(sw_free_ptr) char *warning = kept_state_warning(m);
+    SW_CLEANUP(sw_free_ptr) char *warning = leave_warning(m);
 
     sw_free(sw_steal(m->kept_dir));
     if (err->code != 0)
@@ -120,7 +137,7 @@ static void on_manager_ended(void *arg)
     net_purge(m->with.net, on_purged, m);
 }
 
-static void on_tasks_gone(void *arg)
+static void end_manager(void *arg)
 {
     struct member *m = arg;
 
@@ -136,9 +153,28 @@ static void on_tasks_gone(void *arg)
     manager_process_end_keeping_state(m->manager, on_manager_ended);
 }
 
-static void stop_tasks(struct member *m)
+/* If the leader does not confirm that the cluster continues without this manager, its state may be the last copy. */
+static void note_answer(struct member *m, int status)
 {
-    worker_forget_all(m->with.worker, TASKS_MS, on_tasks_gone, m);
+    m->keeps_state = m->node->manager && status != 0;
+    m->keeps_vote = m->keeps_state && status != SW_E_PRECONDITION;
+}
+
+static void on_confirmed(struct member *m, int status)
+{
+    note_answer(m, status);
+    end_manager(m);
+}
+
+static void confirm(void *arg)
+{
+    withdraw(arg, on_confirmed);
+}
+
+static void on_announced(struct member *m, int status)
+{
+    note_answer(m, status);
+    worker_forget_all(m->with.worker, TASKS_MS, status == 0 ? confirm : end_manager, m);
 }
 
 /* @force is the JSON value true or false. */
@@ -149,14 +185,18 @@ static void leave(struct member *m, const json_t *force, member_answer *answer, 
 
     if (member_active_belongs(m) && member_request_defer(m, leave, force, answer, arg))
         return;
+    if (m->state == MEMBER_ENTERING && enter_cancel_join(m)) {
+        answer(arg, nullptr, nullptr);
+        return;
+    }
     /* A member that cannot resume, for example because its port is in use, may still leave. */
-    if (!member_active_belongs(m))
+    if (m->state == MEMBER_INACTIVE && !member_active_belongs(m))
         (void)sw_err_set(&err, SW_E_UNAVAILABLE, "This node is not part of a swarm");
-    else if (m->member_request.answer != NULL)
+    else if (member_active_belongs(m) && !json_is_true(force))
+        (void)check(m, &err);
+    if (err.code == 0 && m->member_request.answer != NULL && !enter_cancel_join(m))
         (void)sw_err_set(&err, SW_E_UNAVAILABLE,
                          "another swarm operation is in progress on this node");
-    else if (!json_is_true(force))
-        (void)check(m, &err);
     if (err.code != 0) {
         answer(arg, NULL, &err);
         return;
@@ -169,11 +209,12 @@ static void leave(struct member *m, const json_t *force, member_answer *answer, 
     was_connected = session_is_up(m->session);
     m->keeps_state =
         m->node->manager && !member_is_duplicate(m) && (!was_connected || m->node->n_managers <= 1);
+    m->keeps_vote = m->keeps_state && m->node->n_managers > 1;
     member_active_end(m);
     if (was_connected && !m->keeps_state)
-        withdraw(m, stop_tasks);
+        withdraw(m, on_announced);
     else
-        stop_tasks(m);
+        worker_forget_all(m->with.worker, TASKS_MS, end_manager, m);
 }
 
 void member_leave(struct member *m, bool force, member_answer *answer, void *arg)

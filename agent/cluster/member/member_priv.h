@@ -69,7 +69,7 @@ struct member_request {
 
     struct sw_err why; /* the error to answer with when the withdrawal has finished */
     struct ask *withdrawal;
-    void (*withdrawn)(struct member *m);
+    void (*withdrawn)(struct member *m, int status);
 };
 
 struct member {
@@ -84,6 +84,7 @@ struct member {
 
     /* During a leave that may remove the last copy of the cluster's state; see leave.c. */
     bool keeps_state;
+    bool keeps_vote;        /* the leader has not confirmed this manager's removal from Raft */
     bool keeps_files;       /* identity.pb and node.pb could not be linked or renamed */
     struct sw_err kept_err; /* why the state is not in @kept_dir */
     char *kept_dir;         /* NULL if it could not be created */
@@ -267,8 +268,9 @@ void find_managers_start(struct member *m);
 /* ---- withdraw.c ---- */
 
 /** withdraw() - tell the leader after a failed join or during a leave that this node is gone, using the
- * current identity. @done is called once, possibly at once, whether or not that has succeeded. */
-void withdraw(struct member *m, void (*done)(struct member *m));
+ * current identity. @done is called once, possibly at once, whether or not that has succeeded.
+ * Its @status is 0, SW_E_PRECONDITION if no cluster remains that has this node, or another error. */
+void withdraw(struct member *m, void (*done)(struct member *m, int status));
 void withdraw_cancel(struct member *m); /* @done is not called; a no-op without a withdrawal */
 
 /* ---- force_new_cluster.c: recovery from lost quorum ---- */
@@ -303,6 +305,9 @@ void enter_begin(struct member *m, const json_t *body, member_answer *answer, vo
 /** enter_start_first() - start that manager and complete the request when it runs. Takes ownership
  * of @setup. */
 void enter_start_first(struct member *m, Swarm__V1__ManagerSetup *setup);
+/** enter_cancel_join() - fail a join that waits for a manager's answer, or for its first session. In the second case the node
+ * stays a member. Return: false if there is no such join. */
+bool enter_cancel_join(struct member *m);
 /** enter_ready() - the worker is ready: run the request that was waiting for it, if any. */
 void enter_ready(struct member *m);
 

@@ -15,8 +15,10 @@
 #include "manager/trust/ca/subnet_check.h"
 #include "manager/trust/machine/machine.h"
 #include "manager/view/description.h"
+#include "manager/view/each.h"
 #include "manager/view/node/release.h"
 #include "manager/view/node/removal.h"
+#include "manager/view/node_index.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
@@ -416,15 +418,42 @@ static void on_withdrawn(void *arg, uint64_t index, const struct sw_err *err)
     sw_free(g);
 }
 
-/* As in Docker, the record stays until "node rm", or until the machine joins again. The lease of the node ends as usual. */
+static bool is_wanted_as_manager(const struct view_node *n)
+{
+    return n->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER;
+}
+
+static bool has_other_manager(const struct view *v, const struct view_node *n)
+{
+    view_each_manager(other, v)
+    {
+        if (other != n && other->n->manager != nullptr && is_wanted_as_manager(other))
+            return true;
+    }
+    return false;
+}
+
+/* As in Docker, the record stays until "node rm", or until the machine joins again. A manager is demoted, so that
+ * manager/leader/roles.c removes it from Raft while it still votes. */
 static int note_leave(struct ca *ca, struct grant *g, const struct view_node *n, struct sw_err *err)
 {
-    struct txn *x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
-    Swarm__V1__NodeStatus *status = txn_edit_node(x, n)->status;
+    const struct view *v = ca->o.view;
+    Swarm__V1__Node *copy;
+    struct txn *x;
 
+    if (is_wanted_as_manager(n) && !has_other_manager(v, n))
+        return sw_err_set(err, SW_E_PRECONDITION, "the node is the last manager");
     log_info("node has left node=%s", n->o->id);
-    status->reason = NODE_REASON(LEFT);
-    pb_set_string(&status->message, "has left the swarm");
+    x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
+    copy = txn_edit_node(x, n);
+    copy->status->reason = NODE_REASON(LEFT);
+    pb_set_string(&copy->status->message, "has left the swarm");
+    if (is_wanted_as_manager(n)) {
+        copy->spec->desired_role = SWARM__V1__NODE_ROLE__WORKER;
+        copy->spec_base = n->n->meta->version;
+        /* Every demotion writes the cluster, so that the second of two at once is repeated and counts again. */
+        (void)txn_edit(x, view_object(v, view_cluster(v)->meta->key));
+    }
     return proposer_propose_all(ca->o.proposer, x, on_withdrawn, g, err);
 }
 

@@ -40,7 +40,8 @@ void ca_on_join(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void 
 void ca_on_join_forward(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 void ca_on_renew(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 /** ca_on_leave() - on_call of METHOD_LEAVE: a node that was admitted and could not begin takes its
- * record back. The record of one that ever had a session stays, and says that it has left. */
+ * record back. The record of one that ever had a session stays, and says that it has left. A manager is
+ * also demoted; the last one is refused with SW_E_PRECONDITION. */
 void ca_on_leave(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 
 /**

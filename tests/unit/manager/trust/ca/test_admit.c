@@ -313,6 +313,42 @@ static void record_of_a_node_that_has_left_stays_and_says_so(void **state)
     assert_string_equal(stored_node(f)->n->status->message, "has left the swarm");
 }
 
+static void join_as_raft_member(struct fixture *f, uint64_t raft_id)
+{
+    Swarm__V1__Node *n;
+    struct txn *x;
+
+    joined(f, SW_ROLE_MANAGER);
+    x = model_begin(&f->m);
+    n = txn_edit_node(x, stored_node(f));
+    n->status->since_ns = 1;
+    n->manager = pb_new(&swarm__v1__manager_status__descriptor);
+    n->manager->raft_id = raft_id;
+    model_commit(&f->m, x);
+}
+
+static void manager_that_leaves_is_demoted_unless_it_is_the_last(void **state)
+{
+    Swarm__V1__LeaveRequest req = SWARM__V1__LEAVE_REQUEST__INIT;
+    struct fixture *f = *state;
+    struct sw_id first;
+
+    join_as_raft_member(f, 1);
+    first = f->cert.node_id;
+    join_as_raft_member(f, 2);
+    dial(f, &f->cert.node_id, SW_ROLE_MANAGER);
+    call(f, SWARM__V1__METHOD__METHOD_LEAVE, &req.base);
+    commit(f);
+    assert_int_equal(f->err.code, 0);
+    assert_int_equal(stored_node(f)->n->spec->desired_role, SWARM__V1__NODE_ROLE__WORKER);
+
+    f->cert.node_id = first;
+    dial(f, &first, SW_ROLE_MANAGER);
+    call(f, SWARM__V1__METHOD__METHOD_LEAVE, &req.base);
+    assert_int_equal(f->err.code, SW_E_PRECONDITION);
+    assert_int_equal(stored_node(f)->n->spec->desired_role, SWARM__V1__NODE_ROLE__MANAGER);
+}
+
 /* ---- tokens ---------------------------------------------------------------------------------- */
 
 static void there_is_no_token_before_there_is_a_cluster(void **state)
@@ -365,6 +401,7 @@ int main(void)
         T(a_removed_node_gets_no_other),
         T(one_that_never_took_part_may_withdraw),
         T(record_of_a_node_that_has_left_stays_and_says_so),
+        T(manager_that_leaves_is_demoted_unless_it_is_the_last),
         T(there_is_no_token_before_there_is_a_cluster),
         T(a_rotated_token_admits_nobody),
     };
