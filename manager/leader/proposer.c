@@ -241,17 +241,6 @@ static void on_done(void *arg, int status, uint64_t index, int result)
     sw_free(b);
 }
 
-int proposer_refuse_service(const char *name, size_t bytes, bool is_new, struct sw_err *err)
-{
-    return sw_err_set(err, SW_E_INVALID,
-                      "service %s is too large: storing it takes %zu bytes, and the limit is "
-                      "%d MiB%s. Move large variables, labels and arguments to configs. If it "
-                      "still does not fit, create a smaller service in its place",
-                      name, bytes, PROPOSER_MIB_MAX,
-                      is_new ? ""
-                             : ", including its previous specification and those of its tasks");
-}
-
 static int too_large(const Swarm__V1__Transaction *txn, size_t bytes, struct sw_err *err)
 {
     for (size_t i = 0; i < txn->n_changes; i++) {
