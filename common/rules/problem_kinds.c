@@ -485,7 +485,7 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .subject = "Node",
       .predicate = "has left the swarm",
       .meaning = "The machine has run \"swarm leave\", but its entry remains. Pending for 30 "
-                 "minutes, unless it was a manager.",
+                 "minutes, unless it is still a manager.",
       .remedy = "Let the machine join again, or remove the entry with \"swarm node rm\" and its "
                 "ID, after \"swarm node demote\" "
                 "if it was a manager.",
