@@ -1,5 +1,5 @@
 # In dependency order.
-foreach(dir base spec render client adopt doctor status provision yaml schema stackfile composefile project buildkit cmd)
+foreach(dir base spec render client adopt doctor status provision yaml schema stackfile composefile project buildkit cmd deploy)
     add_subdirectory(${dir})
 endforeach()
 swarm_program(swarm SOURCES main.c USES cli_cmd)

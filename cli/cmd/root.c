@@ -12,6 +12,7 @@
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/stack/stack.h"
 #include "cli/cmd/system/system.h"
+#include "cli/deploy/deploy.h"
 #include "common/base/macro.h"
 
 #define GROUP(n, text)                                                                             \
@@ -70,7 +71,7 @@ static const struct command own[] = {
       .usage = "[OPTIONS] [NAME]",
       .summary = "Build a Compose project, deploy it as a stack, and wait until it works",
       .options = deploy_project_options,
-      .run = deploy_run },
+      .run = deploy_project },
     { .name = "doctor",
       .usage = "[OPTIONS] [NODE...]",
       .summary = "Check this node or the whole swarm, and show how to fix what is wrong",

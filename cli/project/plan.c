@@ -29,6 +29,15 @@ void project_plan_fini(struct project_plan *p)
     strv_fini(&p->notes);
 }
 
+bool project_plan_mounts(const struct project_plan *p, const char *path)
+{
+    for (size_t i = 0; i < p->n_mounts; i++) {
+        if (project_below(p->mounts[i].path, path) != NULL)
+            return true;
+    }
+    return false;
+}
+
 char *project_target_below(const json_t *outer, const json_t *inner)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = project_join("/", js_str(outer, "Target"));

@@ -43,6 +43,9 @@ void project_plan_add(struct project_plan *p, struct project_mount m);
 void project_plan_apply(struct project_plan *p, json_t *deployed, const json_t *copies);
 void project_plan_fini(struct project_plan *p);
 
+/** project_plan_mounts() - whether a mount is at or above @path. */
+bool project_plan_mounts(const struct project_plan *p, const char *path);
+
 /** project_target_below() - project_below() for the targets of two mounts. Release with sw_free(). */
 char *project_target_below(const json_t *outer, const json_t *inner);
 

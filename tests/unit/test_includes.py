@@ -53,7 +53,7 @@ SUBJECTS = {
 PURE = """
     agent/cluster/task agent/container/spec agent/daemon/dockerd agent/https/proxy/model
     agent/net/model agent/net/netd/dns agent/net/netd/packet agent/net/netd/path agent/net/nft
-    cli/base cli/composefile cli/doctor cli/schema cli/spec cli/stackfile cli/status cli/yaml
+    cli/base cli/composefile cli/deploy/plan cli/doctor cli/schema cli/spec cli/stackfile cli/status cli/yaml
     common/dockerfile
     common/backup common/json common/metrics common/project common/rules common/tar common/template common/yaml
     manager/backup/cluster_restore manager/backup/data_places manager/backup/scheduled/policy

@@ -24,7 +24,7 @@ MAY_CREATE_THREADS = {
     "agent/image/registry/helper/main.c": "has no event loop",
     "cli/adopt/relay.c": "has no event loop",
     "cli/client/port_forward.c": "has no event loop",
-    "cli/cmd/stack/build_reuse.c": "has no event loop",
+    "cli/deploy/build/reuse.c": "has no event loop",
 }
 SOURCES = {str(path.relative_to(ROOT)): path.read_text(encoding="utf-8")
            for folder in ("agent", "cli", "common", "manager", "proto") for path in (ROOT / folder).rglob("*.[ch]")}

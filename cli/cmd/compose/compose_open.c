@@ -9,6 +9,7 @@
 #include "cli/cmd/compose/compose.h"
 #include "cli/cmd/container/container.h"
 #include "cli/cmd/stack/stack.h"
+#include "cli/deploy/read/stack_file.h"
 #include "cli/yaml/dotenv.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/cmd/service/service.h"
-#include "cli/cmd/stack/project_files.h"
+#include "cli/deploy/diff.h"
 #include "common/base/macro.h"
 #include "common/json/spec_diff.h"
 
@@ -88,7 +88,7 @@ static void add_rows(json_t *rows, const json_t *entry, const struct args *args)
     json_t *change;
     size_t i;
 
-    project_files_take_changes(js_get(entry, "Changes"), &targets);
+    deploy_take_file_changes(js_get(entry, "Changes"), &targets);
     for (i = 0; i < targets.n; i++)
         strv_take(&lines, cli_printf("files of %s changed", targets.v[i]));
     json_array_foreach(js_get(entry, "Changes"), i, change)

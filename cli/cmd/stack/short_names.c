@@ -5,7 +5,8 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/natural.h"
-#include "cli/cmd/stack/stack_deploy.h"
+#include "cli/cmd/stack/stack.h"
+#include "cli/deploy/read/origin.h"
 #include "cli/render/escape.h"
 #include "common/base/macro.h"
 
@@ -26,7 +27,7 @@ int short_names_stacks(struct cli *cli, const char *services, json_t **out, stru
 int short_names_only_stack(struct cli *cli, const char *command, struct strv *out,
                            struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *program = stack_program(cli);
+    SW_CLEANUP(sw_free_ptr) char *program = deploy_program(cli);
     json_auto_t *stacks = NULL;
     json_auto_t *all = NULL;
     const json_t *each;

@@ -5,8 +5,10 @@
 
 #include "cli/cmd/natural.h"
 #include "cli/cmd/service/service.h"
-#include "cli/cmd/stack/stack_deploy.h"
 #include "cli/cmd/verdict/verdict.h"
+#include "cli/deploy/deploy.h"
+#include "cli/deploy/generated.h"
+#include "cli/deploy/read/stack_file.h"
 #include "common/base/macro.h"
 
 static const struct table_column columns[] = { { "Name", "NAME" },
@@ -233,13 +235,13 @@ const struct command cmd_stack[] = {
       .usage = "[OPTIONS] STACK",
       .summary = "Deploy a new stack or update an existing stack",
       .options = deploy_options,
-      .run = stack_run_deploy },
+      .run = deploy_stack_file },
     { .name = "diff",
       .usage = "[OPTIONS] [STACK]",
       .docker_usage = "[OPTIONS] STACK",
       .summary = "Show what a deploy would create, change, restart and remove",
       .options = diff_options,
-      .run = stack_run_diff },
+      .run = deploy_compare_stack_file },
     { .name = "history",
       .usage = "[OPTIONS] [STACK]",
       .docker_usage = "[OPTIONS] STACK",

@@ -1,23 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
  * stack_revisions.c - "stack history" and "rollback". */
-#include <limits.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "cli/client/digest.h"
-#include "cli/cmd/compose/compose.h"
 #include "cli/cmd/stack/short_names.h"
 #include "cli/cmd/stack/stack.h"
-#include "cli/cmd/stack/stack_deploy.h"
-#include "cli/cmd/stack/stack_watch.h"
 #include "cli/cmd/verdict/verdict.h"
-#include "cli/project/path.h"
+#include "cli/deploy/read/stack_file.h"
+#include "cli/deploy/watch/watch.h"
 #include "cli/render/escape.h"
 #include "common/base/macro.h"
 
-#define COMMIT_DIGITS  12
-#define MACHINE_ID_MAX 4096
+#define COMMIT_DIGITS 12
 
 /* dockerd answers 404 too. */
 static int explain_not_found(const char *stack, struct sw_err *err)
@@ -93,24 +86,6 @@ const struct option stack_rollback_options[] = {
     VERDICT_OPTIONS("Fail unless the result runs and is healthy (the default without --detach)"),
     OPTION_END,
 };
-
-/* A stack whose first file is in a subdirectory belongs to the same folder as the project's other stacks. Otherwise
- * a rollback without a name would see only those. */
-char *stack_folder(const char *dir)
-{
-    SW_CLEANUP(sw_free_ptr) char *found = compose_default_dir();
-    SW_CLEANUP(sw_free_ptr) char *top = found != NULL ? sw_steal(found) : cmd_absolute("");
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    char real[PATH_MAX], host[256] = "";
-    struct sw_err ignored;
-
-    if (project_below(top, dir) != NULL)
-        dir = top;
-    if (cmd_read("/etc/machine-id", MACHINE_ID_MAX, &text, &ignored) < 0 || text.len == 0)
-        (void)gethostname(host, sizeof(host) - 1);
-    sw_buf_printf(&text, "%s\n%s", host, realpath(dir, real) != NULL ? real : dir);
-    return digest_hex(sw_buf_str(&text));
-}
 
 static void print_plan(const char *stack, const json_t *plan, bool is_dry)
 {

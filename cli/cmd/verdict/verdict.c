@@ -5,11 +5,11 @@
 
 #include "cli/base/text.h"
 #include "cli/client/poll.h"
-#include "cli/cmd/stack/stack_watch.h"
 #include "cli/cmd/verdict/change.h"
 #include "cli/cmd/verdict/replicas.h"
 #include "cli/cmd/verdict/requests.h"
 #include "cli/cmd/verdict/task_report.h"
+#include "cli/deploy/watch/watch.h"
 #include "cli/render/escape.h"
 #include "common/base/array.h"
 #include "common/base/macro.h"

@@ -31,7 +31,7 @@ bool sw_files_owner_parse(const char *text, uint32_t *uid, uint32_t *gid);
 /* How long a task without a health check may take to listen on the ports of the one that it replaces. */
 #define SW_LABEL_LISTEN_TIMEOUT "swarm.listen-timeout"
 
-/* What the image of a built service was made from; see cli/cmd/stack/build_reuse.c. */
+/* What the image of a built service was made from; see cli/deploy/build/reuse.c. */
 #define SW_LABEL_BUILD "swarm.build"
 
 /* In place of the address of an extra host, it stands for the container's own addresses. */

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * check.h - the stage "check", in the client. Each check adds to the refusals, and changes nothing. */
+#ifndef SWARM_CLI_DEPLOY_CHECK_CHECK_H
+#define SWARM_CLI_DEPLOY_CHECK_CHECK_H
+
+#include "cli/deploy/data/import.h"
+#include "cli/deploy/plan/plan.h"
+
+/* Functions that take @err return 0 or an error of the client. */
+
+/** check_shared() - warn of what another stack uses too. It refuses an object that cannot be shared, and a missing
+ * external volume. */
+void check_shared(const struct deploy_plan *p, const struct deploy_imports *imports);
+/** check_inputs() - refuse the builds, configs and secrets that would use private files or an incomplete checkout.
+ * Return: also as project_git_list(). */
+[[nodiscard]] int check_inputs(const struct deploy_source *s, struct sw_err *err);
+/** check_conflicts() - refuse the changes of networks, volumes and service modes that cannot be
+ * applied, and warn of the keys that take effect in an existing service for the first time. */
+[[nodiscard]] int check_conflicts(const struct deploy_plan *p, struct sw_err *err);
+/** check_external_networks() - without the leader, refuse those that services cannot use. */
+[[nodiscard]] int check_external_networks(const struct deploy_source *s, struct sw_err *err);
+/** check_print_ports() - name the ports that become reachable from other machines. */
+void check_print_ports(const struct deploy_plan *p);
+
+#endif

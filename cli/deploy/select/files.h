@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * files.h - the stage "select": which files of the mounts leave this machine. */
+#ifndef SWARM_CLI_DEPLOY_SELECT_FILES_H
+#define SWARM_CLI_DEPLOY_SELECT_FILES_H
+
+#include "cli/deploy/mounts/mounts.h"
+
+struct deploy_files {   /* {0} is empty */
+    json_t *references; /* service -> the elements for its "Secrets" that name the parts; or NULL */
+    json_t *parts;      /* the secrets to create; or NULL */
+    json_t *chunks;     /* of @parts: SHA-256 in hex -> the bytes */
+    struct strv sent;   /* the regular files in @parts; absolute */
+    struct strv replaced; /* the files with data for which --upload was typed; absolute */
+    struct strv permits;  /* the requests that let the nodes replace those */
+};
+
+/** files_select() - pack the mounted paths, compare them with the cluster's, and print what is sent and what is left out.
+ * It changes nothing in the cluster. @out: zero; release with files_fini() also after a failure.
+ * Return: 0; as project_archive_make(); an error of the client. */
+[[nodiscard]] int files_select(const struct deploy_mounts *m, struct deploy_files *out,
+                               struct sw_err *err);
+void files_fini(struct deploy_files *f);
+
+#endif

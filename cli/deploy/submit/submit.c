@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/deploy/submit/submit.h"
+
+#include <string.h>
+
+#include "cli/base/base64.h"
+#include "cli/deploy/generated.h"
+#include "cli/deploy/watch/watch.h"
+#include "cli/render/escape.h"
+
+#define UPLOAD_ROUNDS 3 /* the leader may collect content before the request names it */
+
+static char *url_of(const struct deploy_plan *p, const char *action)
+{
+    struct sw_buf url = SW_BUF_INIT;
+
+    url_path(&url, "/stacks/", p->command->stack, action);
+    return cli_take(&url);
+}
+
+static int upload_missing(const struct deploy_plan *p, const struct request_body *body,
+                          const json_t *plan, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *url = url_of(p, "/content");
+    const json_t *digest;
+    size_t i;
+
+    json_array_foreach(js_get(plan, "Missing"), i, digest)
+    {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf data = SW_BUF_INIT;
+        const struct client_stream s = { .method = "POST",
+                                         .path = url,
+                                         .upload_fd = -1,
+                                         .on_upload = cmd_upload_buffer,
+                                         .content_type = "application/octet-stream",
+                                         .arg = &data };
+
+        (void)base64_decode(js_text(json_object_get(body->content, js_text(digest))), &data);
+        if (client_stream(p->cluster->client, &s, err) < 0)
+            return sw_err_wrap(err, "failed to send a secret or config");
+    }
+    return 0;
+}
+
+/* @plan: returned; it has no "Missing" unless it has "Refusals". */
+static int send_request(const struct deploy_request *r, const struct deploy_origin *origin,
+                        json_t **plan, struct sw_err *err)
+{
+    const struct deploy_plan *p = r->plan;
+    SW_CLEANUP(request_body_fini) struct request_body body = { 0 };
+    SW_CLEANUP(sw_free_ptr) char *url = url_of(p, "/deploy");
+
+    images_prefetch(r->images, true);
+    if (request_make(r, false, &body, err) < 0 || upload_files(p->cluster, r->files, err) < 0)
+        return err->code;
+    js_set_str(body.json, "Commit", origin->commit);
+    js_set_str(body.json, "Folder", origin->folder);
+    for (unsigned round = 0; round < UPLOAD_ROUNDS; round++) {
+        json_auto_t *answer = NULL;
+
+        if (stack_send(p->command->cli, "POST", url, body.json, &answer, err) < 0)
+            return err->code;
+        if (js_len(answer, "Missing") == 0 || js_len(answer, "Refusals") > 0) {
+            *plan = sw_steal(answer);
+            return 0;
+        }
+        if (upload_missing(p, &body, answer, err) < 0)
+            return err->code;
+    }
+    return sw_err_set(err, SW_E_UNAVAILABLE,
+                      "the leader lacks content that was sent; nothing was deployed");
+}
+
+/* @generated: the specifications of the generated secrets, by name. */
+static void print_object(const struct deploy_plan *p, const json_t *object, const json_t *generated)
+{
+    const char *kind = js_str(object, "Kind");
+    const char *name = js_str(object, "Name");
+    const bool is_service = strcmp(kind, "service") == 0;
+    const json_t *spec = strcmp(kind, "secret") == 0 ? json_object_get(generated, name) : NULL;
+    SW_CLEANUP(sw_free_ptr)
+    char *difference =
+        spec != NULL ? stack_generated_difference(spec, cluster_object(p->cluster, "secrets", name))
+                     : NULL;
+    const json_t *warning;
+    size_t i;
+
+    if (js_is(object, "Action", "create"))
+        escape_print_line(stdout, "%s %s %s", spec != NULL ? "Generating" : "Creating", kind, name);
+    else if (js_is(object, "Action", "new-content") ||
+             (is_service && !p->command->mode->prints_differences &&
+              js_is(object, "Action", "update")))
+        escape_print_line(stdout, "Updating %s %s (id: %s)", kind, name, js_str(object, "ID"));
+    fflush(stdout);
+    if (difference != NULL)
+        compose_warn(&stack_world, "secret %s: %s", name, difference);
+    json_array_foreach(js_get(object, "Warnings"), i, warning)
+    {
+        const char *place =
+            is_service ? deploy_position(p->command, kind, name, js_text(warning)) : "";
+
+        if (*place != '\0')
+            compose_warn(&stack_world, "%s: %s", place, js_text(warning));
+        else
+            compose_warn(&stack_world, "%s %s: %s", kind, name, js_text(warning));
+    }
+}
+
+static bool starts_no_task(const struct deploy_plan *p, const struct deploy_preview *preview,
+                           const json_t *plan)
+{
+    const json_t *service;
+    const char *name;
+
+    json_object_foreach(p->cluster->services, name, service)
+    {
+        if (source_has_step(p->source, name) || js_get(service, "JobStatus") != NULL ||
+            js_bool(preview_object(preview, "service", name), "StartsAgain"))
+            return false;
+    }
+    return js_is(p->cluster->record, "State", "done") &&
+           js_len(p->cluster->record, "Modified") == 0 &&
+           js_int(plan, "Revision") == js_int(p->cluster->record, "Revision");
+}
+
+int submit_to_leader(const struct deploy_request *r, const struct deploy_preview *preview,
+                     const struct deploy_origin *origin, struct deploy_submitted *out,
+                     struct sw_err *err)
+{
+    const struct deploy_plan *p = r->plan;
+    json_auto_t *generated = json_object();
+    json_t *each;
+    size_t i;
+
+    if (send_request(r, origin, &out->response, err) < 0)
+        return err->code;
+    request_take_refusals(p->cluster, out->response);
+    if (deploy_print_refusals(p->command) != 0)
+        return 1;
+    out->starts_no_task = starts_no_task(p, preview, out->response);
+    json_array_foreach(p->source->secrets, i, each)
+    {
+        if (stack_is_generated(each))
+            json_object_set(generated, js_str(each, "Name"), each);
+    }
+    json_array_foreach(js_get(out->response, "Objects"), i, each) print_object(p, each, generated);
+    return 0;
+}
+
+void submitted_fini(struct deploy_submitted *s)
+{
+    json_decref(s->response);
+}
