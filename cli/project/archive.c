@@ -324,7 +324,6 @@ static int put_file(struct walk *w, const char *path, const struct stat *st, str
     SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     size_t size = (size_t)e.size, done = 0;
     uint8_t *data;
-    bool is_binary;
     ssize_t n;
 
     if (fd < 0)
@@ -341,12 +340,6 @@ static int put_file(struct walk *w, const char *path, const struct stat *st, str
     if (done != size || !still_has(fd, data, size))
         return sw_err_set(err, -EAGAIN, "%s changed while it was read", path);
     strv_take(&w->out->files, cli_strdup(path));
-    is_binary = memchr(data, 0, size) != NULL;
-    if (path == w->root)
-        w->out->may_be_data =
-            is_binary || (strv_has(&w->tree->git.listed, path) && !is_tracked(w, path));
-    if (strv_has(&w->tree->upload, path))
-        w->out->names_binary |= is_binary;
     memset(data + size, 0, tar_padding(size));
     if (size > strlen(PROJECT_LFS_START) && text_prefix((const char *)data, PROJECT_LFS_START) &&
         !strv_has(&w->tree->upload, path))

@@ -24,15 +24,13 @@ struct project_tree {
     size_t n_entries, len_bytes;         /* of all archives so far, without headers and padding */
 };
 
-struct project_archive { /* {0} is empty */
-    struct sw_buf tar;   /* empty if the path is a directory without files of the project */
-    size_t n_files;      /* regular files and symbolic links, without mount points */
-    struct strv files;   /* the regular files that were read; absolute */
-    bool is_missing;     /* the path does not exist */
-    bool is_declined;    /* --no-upload applies to all of it */
-    bool may_be_data;    /* it is a single file that is binary, or untracked in a Git repository */
-    bool needs_upload;   /* it has files that are selected only because of --upload */
-    bool names_binary;   /* --upload names one of its binary files */
+struct project_archive {    /* {0} is empty */
+    struct sw_buf tar;      /* empty if the path is a directory without files of the project */
+    size_t n_files;         /* regular files and symbolic links, without mount points */
+    struct strv files;      /* the regular files that were read; absolute */
+    bool is_missing;        /* the path does not exist */
+    bool is_declined;       /* --no-upload applies to all of it */
+    bool needs_upload;      /* it has files that are selected only because of --upload */
     char *first_untracked;  /* of the untracked files that need no option; relative */
     bool sends_private;     /* it has one of @private_files */
     bool withholds_private; /* it lacks one only because that is private */

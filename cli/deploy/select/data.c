@@ -145,7 +145,7 @@ static char *options_for(const struct deploy_mounts *m, const char *option,
     return cli_take(&text);
 }
 
-void data_refuse(const struct deploy_mounts *m, const struct strv *paths)
+static void refuse(const struct deploy_mounts *m, const struct strv *paths)
 {
     SW_CLEANUP(sw_free_ptr) char *first = project_relative(m->source->dir, paths->v[0]);
     SW_CLEANUP(sw_free_ptr) char *more = cli_printf(" and %zu more", paths->n - 1);
@@ -159,27 +159,30 @@ void data_refuse(const struct deploy_mounts *m, const struct strv *paths)
                   first, paths->n > 1 ? more : "", keep, paths->n > 1 ? "s" : "", replace);
 }
 
-bool data_may_replace(const struct deploy_mounts *m, const char *path, struct deploy_files *out)
+static bool names_file_of(const struct strv *named, const struct project_archive *a)
 {
-    SW_CLEANUP(strv_fini) struct strv named = { 0 };
-
-    inputs_paths(m->source->dir, m->command->typed, "upload", &named);
-    if (!strv_has(&named, path))
-        return false;
-    strv_add(&out->replaced, path);
-    return true;
+    for (size_t i = 0; i < named->n; i++) {
+        if (strv_has(&a->files, named->v[i]))
+            return true;
+    }
+    return false;
 }
 
 bool data_check(const struct deploy_mounts *m, const struct project_tree *t,
-                const struct project_mount *mount, const struct project_archive *a,
+                const struct project_mount *mount, const struct project_archive *a, bool is_changed,
                 struct deploy_files *out)
 {
     const char *root = project_nearest(&t->plan->volumes, mount->path);
     const size_t n_permits = out->permits.n;
     SW_CLEANUP(strv_fini) struct strv refused = { 0 };
+    SW_CLEANUP(strv_fini) struct strv named = { 0 };
     const json_t *copy, *each;
     size_t i, k;
 
+    inputs_paths(m->source->dir, m->command->typed, "upload", &named);
+    /* A node may have left out a file of the deployed archive, which --upload now asks for. */
+    if (!is_changed && !names_file_of(&named, a))
+        return false;
     json_array_foreach(m->copies, i, copy)
     {
         const char *state = js_str(copy, "State");
@@ -193,24 +196,23 @@ bool data_check(const struct deploy_mounts *m, const struct project_tree *t,
             continue;
         r = ask_node(m, copy, mount, &a->tar, &paths, &why);
         /* After any other failure, the node still protects the data when it applies the archive. */
-        if (r < 0 && r != SW_E_NOT_FOUND && a->names_binary && !js_bool(copy, "NoData"))
+        if (r < 0 && r != SW_E_NOT_FOUND && names_file_of(&named, a) && !js_bool(copy, "NoData"))
             deploy_refuse(m->command, "%s: --upload cannot replace data: %s", mount->place,
                           why.msg);
         json_array_foreach(paths, k, each)
         {
             const char *rest = project_below(SW_PROJECT_ROOT, js_text(each));
             SW_CLEANUP(sw_free_ptr) char *path = project_join(root, rest != NULL ? rest : "");
-            SW_CLEANUP(sw_free_ptr)
-            char *url =
-                data_may_replace(m, path, out) ? permit_url(copy, js_text(each), &a->tar) : NULL;
 
-            if (url != NULL)
-                strv_add(&out->permits, url);
-            else if (!project_is_declined(t, path))
+            if (strv_has(&named, path)) {
+                strv_add(&out->replaced, path);
+                strv_take(&out->permits, permit_url(copy, js_text(each), &a->tar));
+            } else if (!project_is_declined(t, path)) {
                 sw_strs_insert(&refused, path);
+            }
         }
     }
     if (refused.n > 0)
-        data_refuse(m, &refused);
+        refuse(m, &refused);
     return out->permits.n > n_permits;
 }

@@ -9,15 +9,11 @@
 #include "cli/deploy/select/files.h"
 #include "cli/project/archive.h"
 
-/** data_check() - refuse the deploy if the archive @a of @mount changes files that hold data, unless
- * --upload names them. Those are added to @out. Return: whether there are any. */
+/** data_check() - refuse the deploy if the archive @a of @mount changes files that tasks have changed too, unless
+ * a typed --upload names them. Those are added to @out. @is_changed: whether @a differs from the deployed archive.
+ * Return: whether a node has to replace such a file, which takes a new version even of an unchanged archive. */
 bool data_check(const struct deploy_mounts *m, const struct project_tree *t,
-                const struct project_mount *mount, const struct project_archive *a,
+                const struct project_mount *mount, const struct project_archive *a, bool is_changed,
                 struct deploy_files *out);
-/** data_may_replace() - whether an --upload on the command line names the file @path, which holds
- * data. It is then added to out->replaced. */
-bool data_may_replace(const struct deploy_mounts *m, const char *path, struct deploy_files *out);
-/** data_refuse() - refuse the deploy because of these absolute @paths. */
-void data_refuse(const struct deploy_mounts *m, const struct strv *paths);
 
 #endif

@@ -185,19 +185,6 @@ static bool is_named(const struct deploy_mounts *m, const char *path)
     return project_nearest(&named, path) != NULL || project_contains_any(path, &named);
 }
 
-/* Whether it may be this machine's copy of a file that tasks write, such as app.db or acme.json. */
-static bool may_replace_data(const struct project_plan *plan, const struct packed *s)
-{
-    const char *volume = project_nearest(&plan->volumes, s->mount->path);
-
-    for (const struct project_mount *each = s->mount; each < plan->mounts + plan->n_mounts;
-         each++) {
-        if (strcmp(each->path, s->mount->path) == 0 && !js_bool(each->mount, "ReadOnly"))
-            return s->archive.may_be_data && strv_has(&plan->written, volume);
-    }
-    return false;
-}
-
 /* Whether this looks like a clone without the keys or the build output that were deployed from a read-only mount. */
 static bool lacks_untracked_files(const struct deploy_mounts *m, const json_t *newest,
                                   const struct project_archive *a)
@@ -298,7 +285,6 @@ static int choose_version(const struct deploy_mounts *m, const struct project_tr
                           const json_t *versions, struct packed *s, struct sw_err *err)
 {
     const struct project_archive *a = &s->archive;
-    char *path = s->mount->path;
     json_t *newest = json_array_get(versions, 0), *same = NULL;
 
     /* A fresh clone does not have the untracked keys, and must not remove them from the nodes. */
@@ -311,11 +297,8 @@ static int choose_version(const struct deploy_mounts *m, const struct project_tr
         return err->code;
     if (same == NULL && newest != NULL)
         check_removals(m, tree, newest, s);
-    if (same == NULL && may_replace_data(tree->plan, s) && !data_may_replace(m, path, s->out))
-        data_refuse(m, &(struct strv){ .v = &path, .n = 1 });
-    /* A named file needs a new version even if it is unchanged, because a node may have left it out. */
-    else if ((same == NULL || a->names_binary) && (a->tar.len > 0 || newest != NULL) &&
-             data_check(m, tree, s->mount, a, s->out))
+    if ((a->tar.len > 0 || newest != NULL) &&
+        data_check(m, tree, s->mount, a, same == NULL, s->out))
         same = NULL;
     if (a->tar.len > 0)
         s->version = same != NULL ? json_incref(same)
