@@ -10,7 +10,6 @@
 #include "common/base/id.h"
 #include "common/base/macro.h"
 
-#define CHUNK_BYTES_MIN  ((size_t)16 << 10)
 #define CUT_BITS         15                          /* on average, 32 KiB follow the minimum */
 #define STREAM_BYTES_MAX (SW_CHUNK_BYTES_MAX + 1024) /* more than compressBound() */
 
@@ -26,9 +25,9 @@ size_t sw_chunk_length(const uint8_t *data, size_t len)
     const size_t end = SW_MIN(len, SW_CHUNK_BYTES_MAX);
     uint64_t hash = 0; /* of the last 64 bytes */
 
-    for (size_t i = CHUNK_BYTES_MIN - 64; i < end; i++) {
+    for (size_t i = SW_CHUNK_BYTES_MIN - 64; i < end; i++) {
         hash = (hash << 1) + gear(data[i]);
-        if (hash >> (64 - CUT_BITS) == 0 && i >= CHUNK_BYTES_MIN)
+        if (hash >> (64 - CUT_BITS) == 0 && i >= SW_CHUNK_BYTES_MIN)
             return i + 1;
     }
     return end;

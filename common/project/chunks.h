@@ -18,6 +18,7 @@
 #define SW_CHUNKS_MAGIC_BYTES (sizeof(SW_CHUNKS_MAGIC) - 1)
 #define SW_CHUNK_DIGEST_BYTES ((size_t)32)
 #define SW_CHUNK_NAME_BYTES   (2 * SW_CHUNK_DIGEST_BYTES + 1)
+#define SW_CHUNK_BYTES_MIN    ((size_t)16 << 10) /* except for the last of an archive */
 #define SW_CHUNK_BYTES_MAX    ((size_t)128 << 10)
 /* A node gets a compressed archive in pieces of this size. A shorter one is the last. */
 #define SW_CHUNKS_PAGE_BYTES       ((size_t)480 << 10)

@@ -441,5 +441,5 @@ def test_100000_files_are_left_out_or_refused_quickly(lab, tmp_path):
     commit(tmp_path, {"data/conf": ""})
     assert "and 99995 more" in deploy()
     write(tmp_path, compose(a=["./data:/data:ro"]))
-    assert "./data: the project's mounts have more than 10000 files" in deploy(fails=True)
+    assert "./data: the project's mounts have more than 50000 files" in deploy(fails=True)
     shutil.rmtree(tmp_path / "data")

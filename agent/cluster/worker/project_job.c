@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/cluster/worker/project_job.h"
 
+#include <assert.h>
 #include <fcntl.h>
 #include <string.h>
 
@@ -50,6 +51,13 @@ struct project_job *project_job_new(const struct container_spec *spec,
     return job;
 }
 
+void project_job_set_archive(struct project_job *job, struct fetched_archive *archive)
+{
+    assert(archive->is_complete && job->archive == nullptr);
+    job->archive = fetched_archive_ref(archive);
+    job->update.archive = archive->bytes;
+}
+
 /* The container's root is not mounted yet, so this uses the topmost layer that has @file. An unknown user
  * counts as root here, and the sandbox reports it. */
 static struct user resolve_in_layers(const struct sw_strs *layers, const char *file,
@@ -93,6 +101,8 @@ void project_job_free(void *arg)
 {
     struct project_job *job = arg;
 
+    sw_buf_init(&job->update.archive);
+    fetched_archive_unref(job->archive);
     project_update_fini(&job->update);
     sw_strs_fini(&job->layers);
     sw_free(job->user);

@@ -6,9 +6,10 @@
  *   job without the archive --needs it--> fetch each part --> job with the archive --> end
  *              \--------- the volume has this version, or an error ---------------------^
  *
+ * Installations of the same version share the archive. One fetches it, and if its task ends, another continues.
  * A task that starts again after a reboot therefore needs no manager. The leader says which mounts decide the files of
  * their volume (Task.decides_files). The others leave it as it is, and a running task installs those that decide again. */
-#include <errno.h>
+#include <assert.h>
 #include <string.h>
 
 #include "agent/cluster/worker/project_job.h"
@@ -17,10 +18,8 @@
 #include "agent/container/layout.h"
 #include "common/base/text.h"
 #include "common/crypto/anonymous_volume.h"
-#include "common/crypto/secret.h"
 #include "common/io/work.h"
 #include "common/log/log.h"
-#include "common/project/chunks.h"
 #include "common/rules/label.h"
 #include "common/rules/service/project_labels.h"
 #include "proto/label_list.h"
@@ -36,12 +35,11 @@ struct installation {
     size_t index;          /* of the mount */
     struct sw_timer timer; /* the start, and then the deadline of @work */
     struct sw_work *work;
-    struct project_job *job; /* belongs to @work */
-    struct contents *part;
-    size_t fetched; /* complete parts */
-    struct sw_buf archive;
-    bool has_waited; /* for a peer */
-    bool is_awaited; /* @work writes files that its peers will link to */
+    struct project_job *job;         /* belongs to @work */
+    struct fetched_archive *archive; /* NULL until it is needed */
+    struct contents *part;           /* while this installation fetches it */
+    bool has_waited;                 /* for a peer */
+    bool is_awaited;                 /* @work writes files that its peers will link to */
 };
 
 /* With its templates expanded. */
@@ -122,16 +120,49 @@ static void add_peers(const struct installation *in, bool of_own_service, struct
     }
 }
 
+/* Return: NULL if there is none. */
+static struct installation *in_progress(const struct sw_list *unit_link)
+{
+    const struct sw_list *its = &sw_list_entry(unit_link, struct unit, link)->installations;
+
+    return sw_list_empty(its) ? NULL : sw_list_entry(its->next, struct installation, link);
+}
+
 /* Tasks that start together would each write a copy. The first one does, and then the others go on at once. */
 static bool must_await_peer(const struct installation *in)
 {
     sw_list_each(l, &in->u->w->units)
     {
-        const struct sw_list *its = &sw_list_entry(l, struct unit, link)->installations;
-        const struct installation *other =
-            sw_list_empty(its) ? NULL : sw_list_entry(its->next, struct installation, link);
+        const struct installation *other = in_progress(l);
 
         if (other != NULL && other->is_awaited && is_peer(in, other->u, other->index))
+            return true;
+    }
+    return false;
+}
+
+/* Return: a reference. */
+static struct fetched_archive *archive_for(const struct installation *in)
+{
+    const uint64_t version = version_of(in->u, in->index);
+
+    sw_list_each(l, &in->u->w->units)
+    {
+        const struct installation *other = in_progress(l);
+
+        if (other != NULL && other->archive != NULL && other->archive->version == version)
+            return fetched_archive_ref(other->archive);
+    }
+    return fetched_archive_new(version);
+}
+
+static bool is_being_fetched(const struct installation *in)
+{
+    sw_list_each(l, &in->u->w->units)
+    {
+        const struct installation *other = in_progress(l);
+
+        if (other != NULL && other->archive == in->archive && other->part != NULL)
             return true;
     }
     return false;
@@ -149,7 +180,7 @@ static void installation_free(struct installation *in)
         in->job->update.canceled = true;
     sw_work_abandon(in->work);
     contents_free(in->part);
-    sw_secret_buf_fini(&in->archive);
+    fetched_archive_unref(in->archive);
     sw_timer_fini(&in->timer);
     sw_list_del(&in->link);
     sw_free(in);
@@ -231,10 +262,13 @@ static void on_job_done(void *arg, void *data, const struct sw_err *failed)
         report_kept(in, &job->update.kept_untracked, "the project no longer has the uploaded file");
     if (job->update.data.n > 0)
         report_data(in, &job->update.data);
-    if (job->needs_archive)
-        fetch_next(in);
-    else
+    if (!job->needs_archive) {
         end(in, failed);
+        return;
+    }
+    assert(in->archive == NULL);
+    in->archive = archive_for(in);
+    fetch_next(in);
 }
 
 static int start_job(void *arg, const struct container_spec *spec, struct sw_err *err)
@@ -256,9 +290,9 @@ static int start_job(void *arg, const struct container_spec *spec, struct sw_err
     add_peers(in, true, &in->job->update.peers);
     in->job->update.n_own_peers = in->job->update.peers.n;
     add_peers(in, false, &in->job->update.peers);
-    in->is_awaited = in->archive.len > 0 && !in->has_waited;
-    in->job->update.archive = in->archive;
-    sw_buf_init(&in->archive);
+    in->is_awaited = in->archive != NULL && !in->has_waited;
+    if (in->archive != NULL)
+        project_job_set_archive(in->job, in->archive);
     if (sw_work_start(&in->work, in->u->w->o.loop, &ops, err) < 0) {
         project_job_free(in->job);
         return err->code;
@@ -272,7 +306,11 @@ static void on_timer(void *arg)
     struct installation *in = arg;
     struct sw_err err;
 
-    if (in->work == NULL && in->archive.len > 0 && must_await_peer(in)) {
+    if (in->archive != NULL && !in->archive->is_complete) {
+        fetch_next(in);
+        return;
+    }
+    if (in->work == NULL && in->archive != NULL && must_await_peer(in)) {
         in->has_waited = true;
         sw_timer_start(&in->timer, PEER_WAIT_MS);
         return;
@@ -284,24 +322,14 @@ static void on_timer(void *arg)
         end(in, &err);
 }
 
-static bool is_compressed(const struct installation *in)
-{
-    return sw_chunks_have_magic(in->archive.data, in->archive.len);
-}
-
 static int append_part(struct installation *in, struct sw_err *err)
 {
     size_t n;
     const struct container_file *part = contents_files(in->part, &n);
+    const int r = fetched_archive_append(in->archive, part->data, part->len, err);
 
-    if ((part->len == 0 && !is_compressed(in)) ||
-        in->archive.len + part->len > PROJECT_ARCHIVE_BYTES_MAX)
-        return sw_err_set(err, SW_E_INVALID, "the archive is empty or too large");
-    sw_buf_add(&in->archive, part->data, part->len);
-    if (!is_compressed(in) || part->len < SW_CHUNKS_PAGE_BYTES)
-        in->fetched++;
     contents_free(sw_steal(in->part));
-    return sw_buf_failed(&in->archive) ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+    return r;
 }
 
 static void on_part(void *arg, const struct sw_err *result)
@@ -318,14 +346,15 @@ static void on_part(void *arg, const struct sw_err *result)
 static void fetch_next(struct installation *in)
 {
     const Swarm__V1__ContainerSpec *c = unit_container(in->u);
-    Swarm__V1__SecretReference *part = sw_project_part(c, c->mounts[in->index], in->fetched + 1);
+    Swarm__V1__SecretReference *part =
+        sw_project_part(c, c->mounts[in->index], in->archive->n_parts + 1);
     Swarm__V1__ContainerSpec container = SWARM__V1__CONTAINER_SPEC__INIT;
     Swarm__V1__TaskSpec spec = SWARM__V1__TASK_SPEC__INIT;
     Swarm__V1__AssignedTask task = *task_assigned(in->u->task);
     const struct contents_options o = { .worker = &in->u->w->o,
                                         .task = &task,
                                         .node = unit_node(in->u->w),
-                                        .offset = is_compressed(in) ? in->archive.len : 0,
+                                        .offset = fetched_archive_offset(in->archive),
                                         .done = on_part,
                                         .arg = in };
     struct sw_err err;
@@ -334,8 +363,11 @@ static void fetch_next(struct installation *in)
     container.n_secrets = 1;
     spec.container = &container;
     task.spec = &spec;
+    in->archive->is_complete = part == NULL;
     if (part == NULL)
         sw_timer_start(&in->timer, 0);
+    else if (is_being_fetched(in))
+        sw_timer_start(&in->timer, PEER_WAIT_MS);
     else if (contents_new(&in->part, &o, &err) < 0)
         end(in, &err);
 }

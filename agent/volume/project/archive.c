@@ -5,16 +5,19 @@
 
 #include "agent/volume/project/priv.h"
 #include "common/base/id.h"
+#include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/crypto/secret.h"
-#include "common/project/chunks.h"
 #include "common/tar/tar.h"
 #include "proto/pb.h"
 
 struct reading {
     struct project_items *items;
     const char *subpath;
-    const uint8_t *next, *end; /* what the tar reader has not been given yet */
+    size_t offset;             /* in the current chunk: what the tar reader has been given */
+    size_t total;              /* likewise, in the whole archive */
+    struct project_item *file; /* the one whose content is being read, or NULL */
+    struct sw_sha256 hash;     /* of that content */
 };
 
 static struct project_item *find_parent(const struct project_items *items, const char *path)
@@ -41,14 +44,15 @@ static struct project_item *add_item(struct project_items *items, const char *pa
     return it;
 }
 
-static void set_content(Swarm__V1__ProjectEntry *e, uint32_t type, const void *data, size_t len)
+static void set_link(struct project_item *it, const char *target)
 {
     uint8_t digest[SW_SHA256_BYTES];
 
-    sw_sha256(data, len, digest);
-    pb_set_bytes(&e->sha256, digest, sizeof(digest));
-    e->size = len;
-    e->mode |= type;
+    it->link = sw_strdup(target);
+    it->entry->size = strlen(target);
+    it->entry->mode |= S_IFLNK | ACCESSPERMS;
+    sw_sha256(target, strlen(target), digest);
+    pb_set_bytes(&it->entry->sha256, digest, sizeof(digest));
 }
 
 static int set_listed(struct project_item *it, const char *text, struct sw_err *err)
@@ -88,14 +92,14 @@ static char *path_in_volume(const struct reading *r, const char *name)
 
 static int on_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
 {
-    const struct reading *r = arg;
+    struct reading *r = arg;
     SW_CLEANUP(sw_free_ptr) char *path = path_in_volume(r, e->path);
     struct project_item *it;
 
     if (path == NULL)
         return sw_err_set(err, SW_E_INVALID, "the archive has an invalid or repeated path");
-    if (e->size > (size_t)(r->end - r->next))
-        return sw_err_set(err, SW_E_INVALID, "the archive is incomplete");
+    if (e->size > SW_PROJECT_BYTES_MAX)
+        return sw_err_set(err, SW_E_INVALID, "the archive is too large");
     if (r->items->n > SW_PROJECT_ENTRIES_MAX + SW_PROJECT_DEPTH_MAX)
         return sw_err_set(err, SW_E_INVALID, "the archive has too many entries");
     it = add_item(r->items, path, e->mode & (ACCESSPERMS | S_ISVTX));
@@ -107,59 +111,71 @@ static int on_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
         r->items->is_listing = true;
         return set_listed(it, e->link, err);
     } else if (e->type == TAR_FILE) {
-        it->data = r->next;
-        it->is_binary = memchr(it->data, 0, (size_t)e->size) != NULL;
-        set_content(it->entry, S_IFREG, it->data, (size_t)e->size);
+        it->entry->mode |= S_IFREG;
+        it->entry->size = e->size;
+        it->stream = r->items->content.stream;
+        it->offset = r->offset;
+        r->file = it;
+        sw_sha256_init(&r->hash);
     } else if (e->type == TAR_SYMLINK && strcmp(path, r->subpath) != 0) {
-        it->link = sw_strdup(e->link);
-        set_content(it->entry, S_IFLNK | ACCESSPERMS, it->link, strlen(it->link));
+        set_link(it, e->link);
     } else {
         return sw_err_set(err, SW_E_INVALID, "the archive has an entry of an unsupported type");
     }
     return 0;
 }
 
-static int on_data(void *arg, const char *data, size_t n, struct sw_err *err)
+static int on_data(void *arg, const char *data, size_t n, struct sw_err *)
 {
-    (void)arg, (void)data, (void)n, (void)err;
+    struct reading *r = arg;
+
+    if (r->file != nullptr) {
+        r->file->is_binary |= memchr(data, 0, n) != nullptr;
+        sw_sha256_add(&r->hash, data, n);
+    }
     return 0;
 }
 
-static int on_end(void *arg, struct sw_err *err)
+static int on_end(void *arg, struct sw_err *)
 {
-    (void)arg, (void)err;
+    struct reading *r = arg;
+    uint8_t digest[SW_SHA256_BYTES];
+
+    if (r->file != nullptr) {
+        sw_sha256_final(&r->hash, digest);
+        pb_set_bytes(&r->file->entry->sha256, digest, sizeof(digest));
+    }
+    r->file = nullptr;
     return 0;
 }
 
-int project_archive_expand(struct sw_buf *archive, struct sw_err *err)
+/* A piece ends with a block, so that on_entry() finds the content of a file at r->offset. */
+static int read_chunk(struct reading *r, struct tar_reader *tar, struct sw_err *err)
 {
-    SW_CLEANUP(sw_secret_buf_fini) struct sw_buf tar = SW_BUF_INIT;
-    const uint8_t *at, *end;
+    const struct project_content *c = &r->items->content;
 
-    if (!sw_chunks_have_magic(archive->data, archive->len))
-        return 0;
-    at = archive->data + SW_CHUNKS_MAGIC_BYTES;
-    end = archive->data + archive->len;
-    do { /* without any chunk, it would pass for an empty directory */
-        if (sw_chunk_expand(&at, end, &tar, err) < 0)
+    if (r->total + c->len > SW_PROJECT_ARCHIVE_BYTES_MAX)
+        return sw_err_set(err, SW_E_INVALID, "the archive is too large");
+    for (r->offset = 0; r->offset < c->len;) {
+        const size_t n = SW_MIN(c->len - r->offset, TAR_BLOCK - r->total % TAR_BLOCK);
+
+        r->offset += n;
+        r->total += n;
+        if (tar_push(tar, (const char *)c->data + r->offset - n, n, err) < 0)
             return err->code;
-        if (tar.len > PROJECT_ARCHIVE_BYTES_MAX)
-            return sw_err_set(err, SW_E_INVALID, "the archive is too large");
-    } while (at < end);
-    sw_secret_buf_fini(archive);
-    *archive = tar;
-    sw_buf_init(&tar);
+    }
     return 0;
 }
 
 int project_items_read(struct project_items *out, const char *subpath, const struct sw_buf *archive,
                        struct sw_err *err)
 {
-    struct reading r = { out, subpath, archive->data, NULL };
+    struct reading r = { .items = out, .subpath = subpath };
     SW_CLEANUP(tar_fini)
     struct tar_reader tar = {
         .on_entry = on_entry, .on_data = on_data, .on_end = on_end, .arg = &r
     };
+    int result;
 
     for (const char *p = subpath; (p = strchr(p, '/')) != NULL; p++) {
         SW_CLEANUP(sw_free_ptr) char *dir = sw_strndup(subpath, (size_t)(p - subpath));
@@ -170,12 +186,13 @@ int project_items_read(struct project_items *out, const char *subpath, const str
         add_item(out, subpath, S_IFDIR | 0755)->implied = true;
         return 0;
     }
-    /* With one block at a time, on_entry() finds a file's content at r.next, and need not copy it. */
-    for (r.end = r.next + archive->len; r.end - r.next >= TAR_BLOCK;) {
-        r.next += TAR_BLOCK;
-        if (tar_push(&tar, (const char *)r.next - TAR_BLOCK, TAR_BLOCK, err) < 0)
+    out->content.archive = archive;
+    while ((result = project_content_next(&out->content, err)) == 0) {
+        if (read_chunk(&r, &tar, err) < 0)
             return err->code;
     }
+    if (result < 0)
+        return result;
     if (!tar.ended || sw_strmap_get(&out->by_path, subpath) == NULL)
         return sw_err_set(err, SW_E_INVALID, "the archive is incomplete");
     return 0;
@@ -190,4 +207,5 @@ void project_items_fini(struct project_items *items)
     }
     sw_free(items->v);
     sw_map_fini(&items->by_path);
+    project_content_fini(&items->content);
 }

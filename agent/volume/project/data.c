@@ -125,9 +125,8 @@ bool project_may_replace(const struct project_volume *v, const char *path,
     uint8_t digest[SW_SHA256_BYTES];
 
     read_permissions(v->root, name, &valid);
-    if (valid.len == 0)
+    if (valid.len == 0 || !project_archive_digest(archive, digest))
         return false;
-    sw_sha256(sw_buf_str(archive), archive->len, digest);
     return memmem(valid.data, valid.len, digest, sizeof(digest)) != NULL;
 }
 

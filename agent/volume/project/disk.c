@@ -69,6 +69,14 @@ static bool has_digest(const void *data, size_t len, const Swarm__V1__ProjectEnt
     return e->sha256.len == sizeof(digest) && memcmp(digest, e->sha256.data, sizeof(digest)) == 0;
 }
 
+bool project_file_read_same(const struct project_file *f, const Swarm__V1__ProjectEntry *e,
+                            struct sw_buf *out)
+{
+    return S_ISREG(f->st.st_mode) && (uint64_t)f->st.st_size == e->size &&
+           project_file_read(f, (size_t)e->size, out) == 0 &&
+           has_digest(sw_buf_str(out), out->len, e);
+}
+
 bool project_file_matches(const struct project_file *f, const Swarm__V1__ProjectEntry *e)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf content = SW_BUF_INIT;
@@ -81,11 +89,7 @@ bool project_file_matches(const struct project_file *f, const Swarm__V1__Project
 
         return n >= 0 && has_digest(target, (size_t)n, e);
     }
-    if (!S_ISREG(e->mode))
-        return true;
-    return (uint64_t)f->st.st_size == e->size &&
-           project_file_read(f, (size_t)e->size, &content) == 0 &&
-           has_digest(sw_buf_str(&content), content.len, e);
+    return !S_ISREG(e->mode) || project_file_read_same(f, e, &content);
 }
 
 char *project_previous_name(const uint8_t *sha256, size_t len)

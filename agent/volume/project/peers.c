@@ -26,13 +26,14 @@ static bool is_cron_job(const char *line)
     return fields >= 3;
 }
 
-/* Cron ignores a crontab that has more than one link, and a symbolic link can make any file one. */
-static bool may_be_crontab(const struct project_item *it)
+/* Cron ignores a crontab that has more than one link, and a symbolic link can make any file one.
+ * This splits @content into lines. */
+static bool may_be_crontab(struct sw_buf *content)
 {
-    SW_CLEANUP(sw_free_ptr)
-    char *text = it->is_binary ? NULL : sw_strndup((const char *)it->data, (size_t)it->entry->size);
+    char *rest =
+        memchr(content->data, 0, content->len) == nullptr ? (char *)content->data : nullptr;
 
-    for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;) {
+    for (char *line; (line = strsep(&rest, "\n")) != NULL;) {
         if (is_cron_job(line))
             return true;
     }
@@ -55,7 +56,7 @@ bool project_link_from_peer(const struct project_update *u, const struct project
     const Swarm__V1__ProjectEntry *e = it->entry;
     int64_t latest_ns = 0;
 
-    if (u->peers.n == 0 || e->size == 0 || may_be_crontab(it))
+    if (u->peers.n == 0 || e->size == 0)
         return false;
     for (size_t i = 0; i < u->n_own_peers; i++) {
         PROJECT_FILE(f);
@@ -64,11 +65,13 @@ bool project_link_from_peer(const struct project_update *u, const struct project
         latest_ns = SW_MAX(latest_ns, changed_ns);
     }
     for (size_t i = 0; i < u->peers.n; i++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf content = SW_BUF_INIT;
         PROJECT_FILE(f);
 
         if (open_in_peer(&f, u->peers.v[i], e->path) >= latest_ns && f.st.st_mode == e->mode &&
-            f.st.st_uid == u->uid && f.st.st_gid == u->gid && project_file_matches(&f, e))
-            return project_file_link(&f, dir, name) == 0;
+            f.st.st_uid == u->uid && f.st.st_gid == u->gid &&
+            project_file_read_same(&f, e, &content))
+            return !may_be_crontab(&content) && project_file_link(&f, dir, name) == 0;
     }
     return false;
 }

@@ -17,12 +17,38 @@
 /* The version of files that were copied from another stack. That of an archive is 0 or odd. */
 #define PROJECT_COPIED 2
 
+/* ---- content.c ---- */
+
+struct project_content {          /* set @archive, and zero the rest */
+    const struct sw_buf *archive; /* borrowed; may be compressed */
+    const uint8_t *data;          /* the current chunk */
+    size_t len;
+    size_t stream, next_stream; /* where in @archive that chunk begins and ends */
+    struct sw_buf expanded;
+};
+
+constexpr int PROJECT_CONTENT_END = 1;
+
+struct project_item;
+struct project_items;
+
+/** project_content_next() - make the next chunk the current one.
+ * Return: 0; PROJECT_CONTENT_END; SW_E_INVALID; -ENOMEM. */
+[[nodiscard]] int project_content_next(struct project_content *c, struct sw_err *err);
+void project_content_fini(struct project_content *c);
+/** project_item_write() - write the content of the regular file @it to @fd. @items is no listing. */
+[[nodiscard]] int project_item_write(struct project_items *items, const struct project_item *it,
+                                     int fd);
+/** project_archive_digest() - the SHA-256 of @archive without compression. Return: false if it cannot be read. */
+[[nodiscard]] bool project_archive_digest(const struct sw_buf *archive,
+                                          uint8_t out[SW_SHA256_BYTES]);
+
 /* ---- archive.c ---- */
 
 struct project_item {
     Swarm__V1__ProjectEntry *entry;
-    const uint8_t *data; /* of a regular file, unless it is listed; borrowed from the archive */
-    char *link;          /* the target of a symbolic link */
+    size_t stream, offset;       /* the chunk in which a regular file begins, and where in it */
+    char *link;                  /* the target of a symbolic link */
     struct project_item *parent; /* NULL for SW_PROJECT_ROOT */
     bool implied;                /* a directory that only the subpath calls for */
     bool has_children;
@@ -39,14 +65,13 @@ struct project_items { /* parents first; a zeroed struct is empty */
     struct project_item **v;
     size_t n;
     struct sw_map by_path;
+    struct project_content content;
     bool is_listing; /* the content of a file is missing */
 };
 
-/** project_archive_expand() - if @archive is compressed, replace it. Return: 0; SW_E_INVALID; -ENOMEM. */
-[[nodiscard]] int project_archive_expand(struct sw_buf *archive, struct sw_err *err);
 /** project_items_read() - list the directories above the valid @subpath, and then the entries of @archive.
- * An empty buffer stands for an empty directory. Release @out also after a failure.
- * Return: 0; SW_E_INVALID; SW_E_PROTOCOL. */
+ * That may be compressed, and @out borrows it. An empty buffer stands for an empty directory. Release @out also after a failure.
+ * Return: 0; SW_E_INVALID; SW_E_PROTOCOL; -ENOMEM. */
 [[nodiscard]] int project_items_read(struct project_items *out, const char *subpath,
                                      const struct sw_buf *archive, struct sw_err *err);
 void project_items_fini(struct project_items *items);
@@ -69,6 +94,9 @@ void project_file_close(struct project_file *f);
 [[nodiscard]] int project_file_chmod(const struct project_file *f, mode_t mode);
 /** project_file_link() - give it the further @name in @dir. */
 [[nodiscard]] int project_file_link(const struct project_file *f, int dir, const char *name);
+/** project_file_read_same() - like project_file_matches() for a regular file, whose content it appends to the empty @out. */
+bool project_file_read_same(const struct project_file *f, const Swarm__V1__ProjectEntry *e,
+                            struct sw_buf *out);
 /** project_file_matches() - whether it has the type and content of @e. An unreadable file does not. */
 bool project_file_matches(const struct project_file *f, const Swarm__V1__ProjectEntry *e);
 /** project_open_dir() - open a directory for reading. Return: a descriptor; -errno. */

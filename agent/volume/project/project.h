@@ -15,14 +15,13 @@
 
 #define PROJECT_KEPT "kept" /* a directory beside SW_PROJECT_ROOT */
 
-#define PROJECT_NEEDS_ARCHIVE     1
-#define PROJECT_ARCHIVE_BYTES_MAX (2 * SW_PROJECT_BYTES_MAX) /* with the headers */
+#define PROJECT_NEEDS_ARCHIVE 1
 
-struct project_update {          /* owns its members; release with project_update_fini() */
-    char *volume;                /* its directory */
-    char *subpath;               /* has passed sw_project_check() */
-    uint64_t version;            /* identifies the archive; 0: the project has no files there */
-    struct sw_buf archive;       /* may be compressed; empty if it has not been fetched */
+struct project_update {    /* owns its members; release with project_update_fini() */
+    char *volume;          /* its directory */
+    char *subpath;         /* has passed sw_project_check() */
+    uint64_t version;      /* identifies the archive; 0: the project has no files there */
+    struct sw_buf archive; /* only read; may be compressed; empty if it has not been fetched */
     struct sw_strs mount_points; /* of the container, relative to the volume */
     /* Only if no task can write to @volume: the directories of other such volumes, with which it may share
      * files. The first @n_own_peers are those of the same service. */

@@ -312,7 +312,7 @@ static int stage_item(struct update *x, const struct project_item *it, const cha
     if (it->missing && project_link_from_peer(x->u, it, x->staging, name))
         return 0;
     fd = openat(x->staging, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    r = fd < 0 ? -errno : sw_write_all(fd, it->data, (size_t)it->entry->size);
+    r = fd < 0 ? -errno : project_item_write(&x->items, it, fd);
     return r < 0 ? r : sync_in_step(x, fd);
 }
 
@@ -678,8 +678,7 @@ int project_update(struct project_update *u, struct sw_err *err)
     keeps_files &= u->is_outdated; /* without a plan, only mount points and owners change */
     if (!keeps_files && u->version != 0 && u->archive.len == 0)
         return PROJECT_NEEDS_ARCHIVE;
-    if (!keeps_files && (project_archive_expand(&u->archive, err) < 0 ||
-                         project_items_read(&x.items, u->subpath, &u->archive, err) < 0))
+    if (!keeps_files && project_items_read(&x.items, u->subpath, &u->archive, err) < 0)
         return err->code;
     if (x.items.is_listing && !u->check_only)
         return sw_err_set(err, SW_E_INVALID, "the archive lacks the content of its files");

@@ -15,7 +15,12 @@
 #include "common/rules/service/project_files.h"
 
 #define SECRETS    "TaskTemplate.ContainerSpec.Secrets"
-#define PART_BYTES ((size_t)SW_SECRET_BYTES_MAX - 1024) /* an index is smaller */
+#define PART_BYTES ((size_t)SW_SECRET_BYTES_MAX - 1024)
+
+static_assert(SW_CHUNKS_MAGIC_BYTES + (SW_PROJECT_ARCHIVE_BYTES_MAX / SW_CHUNK_BYTES_MIN + 1) *
+                                          SW_CHUNK_DIGEST_BYTES <=
+                  PART_BYTES,
+              "an index is one part");
 
 /* Return: NULL if @secret is not a part. */
 static const char *path_of(const json_t *secret)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * upload.c - upload_files(), in two round trips: one request stores the indexes and returns the chunks that
- * the cluster lacks, and these are sent in concurrent requests. After a lost connection or leader it begins again,
- * so what has been stored is not sent twice. */
+ * upload.c - upload_files(), usually in two round trips: one request stores the indexes and returns the chunks
+ * that the cluster lacks, and these are sent in concurrent requests. After a lost connection or leader it begins
+ * again, so what has been stored is not sent twice. */
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -13,25 +13,19 @@
 #include "cli/deploy/watch/watch.h"
 #include "cli/render/human.h"
 #include "cli/render/progress.h"
+#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/project/chunks.h"
-#include "common/rules/service/project_files.h"
 
-/* Headers and padding are compressed well, so the largest project usually needs 8. More than 9 sessions of
- * OpenSSH would log in again. */
-#define BATCHES_MAX        16
-#define ENTRY_BYTES_MAX    4096u /* of headers and padding, if it is the only entry of its archive */
+/* Requests at a time. More than 9 sessions of OpenSSH would log in again, and the leader has the body of each
+ * in memory. */
+#define CONCURRENT_MAX     8
 #define BATCH_BYTES        (SW_CHUNKS_UPLOAD_BYTES_MAX - 2 * SW_CHUNK_BYTES_MAX) /* then it is full */
 #define ATTEMPTS_MAX       3 /* consecutive ones that store nothing */
 #define SILENCE_NS         (60 * SW_NS_PER_S)
 #define PROGRESS_BYTES_MIN 1000000           /* a smaller upload shows no progress */
 #define PLAIN_LINE_NS      (5 * SW_NS_PER_S) /* between two lines outside a terminal */
-
-static_assert(BATCHES_MAX * BATCH_BYTES >
-                  (size_t)(SW_PROJECT_BYTES_MAX + SW_PROJECT_ENTRIES_MAX * ENTRY_BYTES_MAX) / 100 *
-                      101,
-              "all chunks fit");
 
 struct batch { /* one request */
     struct upload *u;
@@ -41,7 +35,7 @@ struct batch { /* one request */
 };
 
 struct upload {
-    struct batch batches[BATCHES_MAX];
+    struct batch *batches;
     size_t n;
     struct progress progress;
     size_t sent_bytes, total_bytes;
@@ -52,6 +46,7 @@ static void upload_fini(struct upload *u)
 {
     for (size_t i = 0; i < u->n; i++)
         sw_buf_fini(&u->batches[i].streams);
+    sw_free(u->batches);
     progress_fini(&u->progress);
 }
 
@@ -104,8 +99,10 @@ static void compress_missing(json_t *chunks, const json_t *missing, struct uploa
 
         if (chunk == NULL) /* it was named before */
             continue;
-        if (u->n == 0 || u->batches[u->n - 1].streams.len >= BATCH_BYTES)
-            u->batches[u->n++] = (struct batch){ .u = u, .outcome.code = STREAMS_OPEN };
+        if (u->n == 0 || u->batches[u->n - 1].streams.len >= BATCH_BYTES) {
+            sw_array_grow(u->batches, u->n, 1);
+            u->batches[u->n++] = (struct batch){ .u = u };
+        }
         sw_chunk_compress(json_string_value(chunk), json_string_length(chunk),
                           &u->batches[u->n - 1].streams);
         if (sw_buf_failed(&u->batches[u->n - 1].streams))
@@ -121,20 +118,26 @@ static int send_together(const struct deploy_cluster *cluster, struct upload *u,
                          struct sw_err *err)
 {
     struct streams *streams = streams_new();
-    bool is_complete = true;
+    size_t started = 0, done = 0;
+    bool has_failed = false;
 
-    for (struct batch *b = u->batches; b < u->batches + u->n; b++) {
-        const struct client_stream request = request_of(b, url);
+    while (done < u->n && !has_failed) {
+        for (; started < u->n && started - done < CONCURRENT_MAX; started++) {
+            struct batch *b = &u->batches[started];
+            const struct client_stream request = request_of(b, url);
 
-        (void)streams_add(streams, cluster->client, &request, &b->outcome, &b->outcome);
-    }
-    for (const struct batch *b = u->batches; b < u->batches + u->n; b++) {
-        while (b->outcome.code == STREAMS_OPEN && sw_mono_ns() - u->sent_ns < SILENCE_NS)
-            streams_turn(streams, 1000);
-        is_complete &= b->outcome.code == 0;
+            (void)streams_add(streams, cluster->client, &request, &b->outcome, &b->outcome);
+        }
+        streams_turn(streams, 1000);
+        done = 0;
+        for (size_t i = 0; i < started; i++) {
+            done += u->batches[i].outcome.code == 0;
+            has_failed |= u->batches[i].outcome.code < 0;
+        }
+        has_failed |= sw_mono_ns() - u->sent_ns >= SILENCE_NS;
     }
     streams_free(streams);
-    return is_complete ? 0 : sw_err_set(err, SW_E_UNAVAILABLE, "a request has failed");
+    return done == u->n ? 0 : sw_err_set(err, SW_E_UNAVAILABLE, "a request has failed");
 }
 
 /* An ordinary request needs no new connection, and can fail over. */

@@ -51,9 +51,12 @@
 #define SW_PROJECT_KEPT_NOTICE "; warning: "
 
 /* For all archives of a stack together. Every manager keeps their chunks in memory. */
-#define SW_PROJECT_BYTES_MAX   (32u << 20)
-#define SW_PROJECT_ENTRIES_MAX 10000u
+#define SW_PROJECT_BYTES_MAX   (128u << 20)
+#define SW_PROJECT_ENTRIES_MAX 50000u
 #define SW_PROJECT_DEPTH_MAX   32u
+/* Of one archive. Beyond its content and names, an entry has at most two headers, the keywords of the
+ * first one, and two paddings. */
+#define SW_PROJECT_ARCHIVE_BYTES_MAX (SW_PROJECT_BYTES_MAX + SW_PROJECT_ENTRIES_MAX * 2112u)
 
 /** sw_project_is_asset() - whether the name is that of a picture, font, program or the like, which is
  * binary but no part of a database. */

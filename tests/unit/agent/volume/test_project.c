@@ -25,6 +25,7 @@
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/io/remove.h"
+#include "common/project/chunks.h"
 #include "common/tar/tar.h"
 
 static struct {
@@ -32,6 +33,7 @@ static struct {
     unsigned fail_in; /* syncs and renames until one fails; 0: none does */
     unsigned link_in; /* the same, until a task replaces files/d with a link */
     unsigned seed;
+    size_t chunk_bytes; /* 0: archives are not compressed */
     uint32_t uid;
     bool read_only, offline, check_only, is_outdated;
     const char *mount_point, *peer;
@@ -134,6 +136,16 @@ static void pack(const char *words, struct sw_buf *out)
     tar_put_end(out);
 }
 
+static void compress_archive(struct sw_buf *archive)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf plain = *archive;
+
+    sw_buf_init(archive);
+    sw_buf_puts(archive, SW_CHUNKS_MAGIC);
+    for (size_t at = 0; at < plain.len; at += t.chunk_bytes)
+        sw_chunk_compress_fast(plain.data + at, SW_MIN(t.chunk_bytes, plain.len - at), archive);
+}
+
 /* @words: NULL for a mount without parts. */
 static int update_at(const char *subpath, const char *words)
 {
@@ -150,6 +162,8 @@ static int update_at(const char *subpath, const char *words)
 
     if (words != NULL && !t.offline)
         pack(words, &u.archive);
+    if (u.archive.len > 0 && t.chunk_bytes > 0)
+        compress_archive(&u.archive);
     if (t.mount_point != NULL)
         sw_strs_add(&u.mount_points, t.mount_point);
     if (t.peer != NULL)
@@ -788,6 +802,24 @@ static void only_files_with_equal_content_and_mode_are_shared_with_a_peer(void *
     assert_int_equal(links_of("v/files/mode"), 1);
 }
 
+static void files_do_not_depend_on_where_the_chunks_end(void **)
+{
+    static const size_t sizes[] = { 3, 511, 512, 513, 1026, SW_CHUNK_BYTES_MAX };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(sizes); i++) {
+        new_volume();
+        t.chunk_bytes = sizes[i];
+        update("/ /a=first /b= /c=unchanged /d/ /d/e=last /l>a");
+        update("/ /a=second /b= /c=unchanged /d/ /d/e=later /l>a");
+        assert_string_equal(get("v/files/a"), "=second");
+        assert_string_equal(get("v/files/b"), "=");
+        assert_string_equal(get("v/files/c"), "=unchanged");
+        assert_string_equal(get("v/files/d/e"), "=later");
+        assert_int_equal(project_compare("v", &(size_t){ 0 }),
+                         SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
+    }
+}
+
 static void crontab_is_not_shared(void **state)
 {
     const char *files =
@@ -829,6 +861,7 @@ int main(void)
         TEST(imported_file_stays_if_the_project_does_not_send_it),
         TEST(link_that_replaces_a_subpath_is_not_mounted),
         TEST(only_files_with_equal_content_and_mode_are_shared_with_a_peer),
+        TEST(files_do_not_depend_on_where_the_chunks_end),
         TEST(crontab_is_not_shared),
         TEST(invalid_archives_change_nothing),
         TEST(listing_is_checked_but_never_installed),

@@ -296,8 +296,8 @@ static void tracked_file_is_sent_if_its_name_differs_in_case_or_normalization(vo
 static void size_and_depth_are_limited(void **state)
 {
     (void)state;
-    shell("truncate -s 32M large; mkdir -p deep/$(seq -s / 32)");
-    check_refused("a:large:/l", "/large, the project's mounts are larger than 32 MiB");
+    shell("truncate -s 128M large; mkdir -p deep/$(seq -s / 32)");
+    check_refused("a:large:/l", "/large, the project's mounts are larger than 128 MiB");
     check_refused("a:deep:/d:ro", "more than 31 levels");
     shell("truncate -s -100 large"); /* the headers of the archive do not count */
     check("a:large:/l", "[ .=]");
