@@ -95,7 +95,7 @@ def test_copy_and_refresh_of_each_kind_of_volume_with_secrets_project_files_and_
     os.chown(seen(lab, "shop_db", "/db/rows"), 70, 71)
     seen(lab, "shop_db", "/site/page").write_text("edited")  # production then has a file that was kept aside
     commit(project, {"site/page": "two"})
-    deploy(lab, project, "shop", on="node2")
+    deploy(lab, project, "--upload", "site/page", "shop", on="node2")
     await_data(lab, "shop_db", "shop.site", "shop_queue.queue.1")
     tasks = [lab.running(f"shop_{name}") for name in ("db", "queue", "web")]
 

@@ -156,6 +156,36 @@ def test_a_tracked_database_replaces_that_of_the_tasks_only_by_name(lab, tmp_pat
     swarm(lab, "stack", "rm", stack)
 
 
+def test_three_versions_decide_about_a_file(lab, tmp_path):
+    def deploy(*options, **how):
+        return swarm(lab, "deploy", *options, "three", cwd=tmp_path, **how).output
+
+    def app(name):
+        return file_of(lab, "three_a", f"/app/{name}")
+
+    commit(tmp_path, {**compose(a=[".:/app", "./.env:/app/.env"]), "db.json": "[]", "rows.csv": "", "install": "1",
+                      "model.pkl": "\0first"})
+    write(tmp_path, {".env": "A=1"})
+    deploy()
+    write(app(""), {"db.json": "[1]", "rows.csv": "1", "app.db": "\0rows", "app.db-wal": "\0rows"})
+    app("install").unlink()
+    write(tmp_path, {".env": "A=2", "model.pkl": "\0second"})
+    assert "WARNING" not in deploy()
+    assert [app(name).read_text() for name in (".env", "model.pkl", "db.json")] == ["A=2", "\0second", "[1]"]
+
+    write(tmp_path, {"db.json": "[2]", "install": "2"})
+    git(tmp_path, "rm", "-q", "rows.csv")
+    assert "Pass --no-upload ./db.json --no-upload ./install --no-upload ./rows.csv to keep" in deploy(fails=True)
+    assert "WARNING" not in deploy("--no-upload", "db.json", "--upload", "install", "--no-upload", "rows.csv")
+    assert [app(name).read_text() for name in ("db.json", "install", "rows.csv")] == ["[1]", "2", "1"]
+    assert not pathlib.Path(lab.api("GET", "/volumes/three.__project")["Mountpoint"], "kept").exists()
+
+    app("model.pkl").write_text("trained")
+    swarm(lab, "stack", "rollback", "--to", "1", "three")
+    assert [app(name).read_text() for name in (".env", "model.pkl", "db.json")] == ["A=1", "trained", "[1]"]
+    swarm(lab, "stack", "rm", "three")
+
+
 @pytest.mark.parametrize("tracked", [".gitkeep", "conf"])
 def test_a_clone_removes_deployed_keys_only_on_request(lab, tmp_path, tracked):
     commit(tmp_path, {**compose(a=["./keys:/keys:ro"]), f"keys/{tracked}": ""})

@@ -118,37 +118,40 @@ def test_invalid_specifications_are_refused(lab):
             create(lab, spec("bad", bad))
 
 
-def test_conflicts_and_links_are_kept_aside_with_a_warning(lab, tmp_path):
+def test_conflicts_and_links_stay_with_a_warning(lab, tmp_path):
     def version(text):
-        return mount(lab, "/x", {"conf": text, "link": text, "d": None, "d/a": text}, "both")
+        return mount(lab, "/x", {"conf": text, "link": text, "d": None, "d/a": text, "own": text}, "both")
 
     create(lab, spec("both", version("1")))
     lab.wait_running("both", 1)
     shell(lab, "both", f"cd /x; echo task >conf; echo rows >db; rm -r d; ln -s {tmp_path} d; ln -sf {tmp_path}/f link")
     update(lab, spec("both", version("2")))
-    wait_content(lab, "both", "/x/conf", "2")
-    assert shell(lab, "both", "cd /x; cat link d/a db") == "22rows"
+    wait_content(lab, "both", "/x/own", "2")
+    assert shell(lab, "both", "cd /x; cat conf db; readlink d; readlink link").split() == [
+        "task", "rows", str(tmp_path), f"{tmp_path}/f"]
     assert not list(tmp_path.iterdir())
-
-    command = lab.running("both")[0]["Status"]["Message"].partition(": swarm ")[2]
-    subprocess.run(f"{SWARM} -H unix://{lab.sock(1)} {command}", shell=True, cwd=tmp_path, check=True, timeout=30)
-    assert (tmp_path / "kept/1/files/conf").read_text() == "task\n"
-    wait_for("the problem", lambda: has_problem(lab))
-    swarm(lab, "service", "create", "--name", "tidy", "--mode", "replicated-job", "--mount", "src=both,dst=/v",
-          "--no-resolve-image", "busybox:1", "rm", "-r", "/v/kept")
-    wait_for("the end of the problem", lambda: not has_problem(lab))
+    assert "and 2 more was not applied" in lab.running("both")[0]["Status"]["Message"]
 
 
 def test_deploy_warns_once_of_a_file_that_was_kept_aside(lab, tmp_path):
     def deploy(text):
         (tmp_path / "conf").write_text(text)
-        return swarm(lab, "deploy", "shop", cwd=tmp_path).stderr
+        return swarm(lab, "deploy", "--upload", "conf", "shop", cwd=tmp_path).stderr
 
     write(tmp_path, compose("./conf:/conf"))
     assert "kept aside" not in deploy("1")
     shell(lab, "shop_web", "echo task >/conf")
-    assert "WARNING: both the project and a task have changed ./conf. " in deploy("2")
+    said = deploy("2")
+    assert "WARNING: both the project and a task have changed ./conf. " in said
     assert "kept aside" not in deploy("2")
+
+    command = re.search("To read it: swarm (.*)", said)[1]
+    subprocess.run(f"{SWARM} -H unix://{lab.sock(1)} {command}", shell=True, cwd=tmp_path, check=True, timeout=30)
+    assert (tmp_path / "kept/1/files").read_text() == "task\n"
+    wait_for("the problem", lambda: has_problem(lab))
+    swarm(lab, "service", "create", "--name", "tidy", "--mode", "replicated-job", "--mount", "src=shop.conf,dst=/v",
+          "--no-resolve-image", "busybox:1", "rm", "-r", "/v/kept")
+    wait_for("the end of the problem", lambda: not has_problem(lab))
 
 
 def test_uploaded_files_survive_stack_rm_and_a_deploy_from_a_clone(lab, tmp_path):
@@ -180,6 +183,7 @@ def test_existing_data_is_imported_before_or_after_the_first_deploy(lab, tmp_pat
     load("-C data .", "node2/old.data")
     load("app.db", "node2/" + names["./app.db"])
     wait_for("the report", lambda: "old.app.db" in str(lab.api("GET", "/nodes/volumes/copies?unrecorded=old.")))
+    write(tmp_path, {"app.db": "4"})
     assert "--no-upload ./app.db" in swarm(lab, "deploy", "old", cwd=tmp_path, fails=True).stderr
     assert "kept aside" not in swarm(lab, *deploy, cwd=tmp_path).stderr
     assert shell(lab, "old_web", "cd /data; cat conf rows files/a /app.db; stat -c ' %u %a' .") == "c123 70 700"
@@ -209,7 +213,7 @@ def test_update_continues_after_swarmd_was_killed(lab):
 
     create(lab, version("1"))
     lab.wait_running("killed", 1, 60)
-    shell(lab, "killed", "printf rows >/x/db; printf task >/x/f2999")
+    shell(lab, "killed", "printf rows >/x/db; printf task >/x/f1500")
     volume = pathlib.Path(lab.api("GET", "/volumes/killed", node=2)["Mountpoint"])
     swarmd = int(lab.pid("swarmd", 2))
     update(lab, version("2"))
@@ -219,10 +223,10 @@ def test_update_continues_after_swarmd_was_killed(lab):
     last = (volume / "files/f2999").read_text()
     lab.run("start", 2)
     wait_content(lab, "killed", "/x/f2999", "2")
-    assert sorted(p.read_text() for p in (volume / "files").iterdir()) == ["2"] * 3000 + ["rows"]
-    assert [p.read_text() for p in volume.glob("kept/*/files/*")] == ["task"]
+    assert sorted(p.read_text() for p in (volume / "files").iterdir()) == ["2"] * 2999 + ["rows", "task"]
+    assert not (volume / "kept").exists()
     assert os.listdir(volume / ".swarm-project") == ["manifest"]
-    if last != "task":
+    if last != "1":
         pytest.skip("the update had ended before the signal")
 
 

@@ -236,7 +236,7 @@ def test_remembered_upload_neither_removes_files_nor_replaces_data(lab, tmp_path
         wait_for("the report", lambda: [c for c in lab.api("GET", "/nodes/volumes/copies?name=uploads.db")
                                         if not c.get("NoData")])
         write(tmp_path / "a", {"db": rows})
-        assert "would replace or delete data" in deploy(status=1)
+        assert "would undo what tasks have changed" in deploy(status=1)
         assert "earlier deploy: --upload conf\n" in deploy("--upload", "db")
         wait_content(lab, "uploads_web", "/db", rows)
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * project.c - the requests of "swarm deploy" about files of a project that hold the data of tasks. */
+ * project.c - the requests of "swarm deploy" about files of a project that tasks have changed too. */
 #include <string.h>
 
 #include "agent/api/volume/archive.h"
@@ -42,9 +42,9 @@ static void on_done(void *req, void *data, const struct sw_err *failed)
         return;
     }
     paths = json_array();
-    for (size_t i = 0; i < job->update.data.n; i++) {
-        sw_text_repair(job->update.data.v[i]);
-        (void)json_array_append_new(paths, json_string(job->update.data.v[i]));
+    for (size_t i = 0; i < job->update.conflicts.n; i++) {
+        sw_text_repair(job->update.conflicts.v[i]);
+        (void)json_array_append_new(paths, json_string(job->update.conflicts.v[i]));
     }
     http_reply_json(req, 200, paths);
 }

@@ -232,16 +232,16 @@ static void report_kept(const struct installation *in, const struct sw_strs *kep
     task_add_notice(in->u->task, text);
 }
 
-static void report_data(const struct installation *in, const struct sw_strs *data)
+static void report_conflicts(const struct installation *in, const struct sw_strs *paths)
 {
-    SW_CLEANUP(sw_free_ptr) char *more = sw_asprintf(" and %zu more", data->n - 1);
+    SW_CLEANUP(sw_free_ptr) char *more = sw_asprintf(" and %zu more", paths->n - 1);
     SW_CLEANUP(sw_free_ptr)
     char *text =
         sw_asprintf(SW_PROJECT_KEPT_NOTICE
                     "the project's change of %.100s%.100s%s was not applied, "
-                    "because tasks keep data there. To apply it, name the file in --upload",
+                    "because tasks have changed it too. To apply it, name the file in --upload",
                     sw_project_mount_path(mount_of(in->u, in->index)),
-                    data->v[0] + strlen(SW_PROJECT_ROOT), data->n > 1 ? more : "");
+                    paths->v[0] + strlen(SW_PROJECT_ROOT), paths->n > 1 ? more : "");
 
     sw_text_repair(text);
     task_add_notice(in->u->task, text);
@@ -260,8 +260,8 @@ static void on_job_done(void *arg, void *data, const struct sw_err *failed)
         report_kept(in, &job->update.kept, "both the project and a task have changed");
     if (job->update.kept_untracked.n > 0)
         report_kept(in, &job->update.kept_untracked, "the project no longer has the uploaded file");
-    if (job->update.data.n > 0)
-        report_data(in, &job->update.data);
+    if (job->update.conflicts.n > 0)
+        report_conflicts(in, &job->update.conflicts);
     if (!job->needs_archive) {
         end(in, failed);
         return;

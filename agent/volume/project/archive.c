@@ -61,10 +61,10 @@ static int set_listed(struct project_item *it, const char *text, struct sw_err *
 
     if (strlen(text) > 2 * sizeof(digest) && sw_hex_parse(text, digest, sizeof(digest))) {
         text += 2 * sizeof(digest);
-        it->is_binary = *text == SW_PROJECT_LISTED_BINARY;
+        text += *text == '*'; /* see "listing" in project_files.h */
         it->entry->mode |= S_IFREG;
         pb_set_bytes(&it->entry->sha256, digest, sizeof(digest));
-        if (sw_uint_parse(text + it->is_binary, SW_PROJECT_BYTES_MAX, &it->entry->size) == 0)
+        if (sw_uint_parse(text, SW_PROJECT_BYTES_MAX, &it->entry->size) == 0)
             return 0;
     }
     return sw_err_set(err, SW_E_INVALID, "the listing has an invalid digest or size");
@@ -129,10 +129,8 @@ static int on_data(void *arg, const char *data, size_t n, struct sw_err *)
 {
     struct reading *r = arg;
 
-    if (r->file != nullptr) {
-        r->file->is_binary |= memchr(data, 0, n) != nullptr;
+    if (r->file != nullptr)
         sw_sha256_add(&r->hash, data, n);
-    }
     return 0;
 }
 

@@ -16,32 +16,52 @@ struct comparison {
     size_t read, matched;
 };
 
-static int compare_entry(void *arg, int dir, const char *name)
+static int compare_entry(void *arg, int dir, const char *name);
+
+/* Return: 0; DIFFERS; -errno. */
+static int compare_file(struct comparison *c, const char *path, const struct project_file *f)
 {
-    struct comparison *c = arg;
     const char *outer = c->prefix;
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s%s", outer, name);
     SW_CLEANUP(sw_free_ptr) char *inner = sw_asprintf("%s/", path);
     const Swarm__V1__ProjectEntry *e = sw_strmap_get(&c->volume->by_path, path);
-    PROJECT_FILE(f);
-    int r = project_file_open(&f, dir, name);
+    int r;
 
-    c->read++;
-    if (r < 0 || f.st.st_mode == 0 || S_ISSOCK(f.st.st_mode) || S_ISFIFO(f.st.st_mode))
-        return r;
     if (e != NULL && e->mode != 0) {
-        if (!project_file_matches(&f, e))
+        if (!project_file_matches(f, e))
             return DIFFERS;
         c->matched++;
-    } else if ((!S_ISDIR(f.st.st_mode) && f.st.st_size > 0) ||
+    } else if ((!S_ISDIR(f->st.st_mode) && f->st.st_size > 0) ||
                !sw_project_path_is_valid(path, PROJECT_DEPTH_MAX) ||
                !project_manifest_has_mount_point(c->volume, path)) {
         return DIFFERS;
     }
     c->prefix = inner;
-    r = S_ISDIR(f.st.st_mode) ? copy_tree_each(f.fd, compare_entry, c) : 0;
+    r = S_ISDIR(f->st.st_mode) ? copy_tree_each(f->fd, compare_entry, c) : 0;
     c->prefix = outer;
     return r;
+}
+
+static int compare_entry(void *arg, int dir, const char *name)
+{
+    struct comparison *c = arg;
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s%s", c->prefix, name);
+    PROJECT_FILE(f);
+    const int r = project_file_open(&f, dir, name);
+
+    c->read++;
+    if (r < 0 || f.st.st_mode == 0 || S_ISSOCK(f.st.st_mode) || S_ISFIFO(f.st.st_mode))
+        return r;
+    return compare_file(c, path, &f);
+}
+
+bool project_file_is_changed(const struct project_volume *v, const char *path,
+                             const struct project_file *f)
+{
+    const Swarm__V1__ProjectEntry *base = sw_strmap_get(&v->by_path, path);
+
+    if (f->st.st_mode == 0)
+        return base != nullptr && base->mode != 0;
+    return compare_file(&(struct comparison){ .volume = v }, path, f) != 0;
 }
 
 static int each_in(int dir, const char *name, int (*visit)(void *arg, int dir, const char *name))

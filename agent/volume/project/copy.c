@@ -31,7 +31,7 @@ static int remove_if_sent_alone(struct project_volume *v, Swarm__V1__ProjectEntr
     if (!e->untracked || !S_ISREG(e->mode) || name == NULL || parent == NULL || parent->untracked)
         return 0;
     r = project_file_open(&f, v->root, e->path);
-    if (r < 0 || !project_file_matches(&f, e) || project_holds_data(v, e->path, NULL))
+    if (r < 0 || !project_file_matches(&f, e) || project_is_conflict(v, e->path, nullptr))
         return r;
     dir = project_open_dir(v->root, above);
     if (dir < 0 || unlinkat(dir, name + 1, 0) < 0)

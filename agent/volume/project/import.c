@@ -58,6 +58,15 @@ int project_mark_as_content(int root)
     return mkdirat(root, COLLECTED, 0700) < 0 ? -errno : 0;
 }
 
+char *project_import_source(int root, bool is_file)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+
+    if (copy_tree_each(root, add_name, &names) < 0 || has_project_layout(&names))
+        return nullptr;
+    return sw_strdup(is_file && names.n == 1 ? names.v[0] : ".");
+}
+
 int project_import(int root, bool is_file)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };

@@ -146,7 +146,18 @@ void project_volume_close(struct project_volume *v)
     sw_close_ptr(&v->root);
     sw_map_fini(&v->by_path);
     pb_free(v->manifest);
-    sw_free(v->searched);
+    sw_free(v->not_imported);
+    project_forget_journals(v);
+}
+
+int project_volume_find(const struct project_volume *v, const char *path, struct project_file *f)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *moved = v->not_imported != nullptr
+                      ? sw_asprintf("%s%s", v->not_imported, path + strlen(SW_PROJECT_ROOT))
+                      : nullptr;
+
+    return project_file_open(f, v->root, moved != nullptr ? moved : path);
 }
 
 int project_manifest_save(const struct project_volume *v, int records)

@@ -52,13 +52,13 @@ struct project_item {
     struct project_item *parent; /* NULL for SW_PROJECT_ROOT */
     bool implied;                /* a directory that only the subpath calls for */
     bool has_children;
-    bool is_binary; /* a regular file with a zero byte */
-    bool unsent;    /* see SW_PROJECT_UID_UNSENT */
+    bool unsent; /* see SW_PROJECT_UID_UNSENT */
     /* For update.c: */
     bool needed;  /* it must exist, for the mount or for a change below it */
-    bool missing; /* it is needed, but a task has removed it; or that is true of its parent */
+    bool missing; /* it is needed, and the disk lacks it or has another type there */
     bool changed;
-    bool ignored; /* it stands for a file that was not sent, or the volume has data there */
+    bool ignored; /* it stands for a file that was not sent, or it or its parent has a conflict */
+    bool resets;  /* the disk lacks the mount, or a permission replaces it or its parent */
 };
 
 struct project_items { /* parents first; a zeroed struct is empty */
@@ -115,14 +115,19 @@ struct project_volume {
     Swarm__V1__ProjectManifest *manifest;
     struct sw_map by_path; /* its entries */
     bool was_interrupted;  /* the last update was, so its changes may not be synced */
-    char *searched;        /* for data.c: the last directory that it has read, with a slash */
-    bool has_database;     /* and what it has found */
+    char *not_imported;    /* if set, it stands for SW_PROJECT_ROOT; see project_import_source() */
+    /* For conflict.c: the directories that it has read, and the journals of entries there. */
+    struct sw_map searched;
+    struct sw_strs journals;
 };
 
 /** project_volume_open() - lock the directory @path with LOCK_SH or LOCK_EX, and load its manifest. One that
  * is missing or invalid counts as empty. Release @v also after a failure. */
 [[nodiscard]] int project_volume_open(struct project_volume *v, const char *path, int lock);
 void project_volume_close(struct project_volume *v);
+/** project_volume_find() - project_file_open() in the volume, also before project_import(). */
+[[nodiscard]] int project_volume_find(const struct project_volume *v, const char *path,
+                                      struct project_file *f);
 /** project_manifest_decode() - Return: release with pb_free(); NULL if it is invalid. */
 Swarm__V1__ProjectManifest *project_manifest_decode(const uint8_t *data, size_t len);
 /** project_manifest_entry() - borrowed; its mode is 0 if the manifest lacks @path. */
@@ -140,17 +145,30 @@ bool project_same_content(const Swarm__V1__ProjectEntry *a, const Swarm__V1__Pro
 
 /** project_volume_compare() - as project_compare(). */
 Swarm__V1__MountContent project_volume_compare(const struct project_volume *v, size_t *entries);
+/** project_file_is_changed() - whether tasks have created, changed or deleted @f, which is at @path, or anything below it. */
+bool project_file_is_changed(const struct project_volume *v, const char *path,
+                             const struct project_file *f);
 
-/* ---- data.c ---- */
+/* ---- conflict.c ---- */
 
-extern const char *const project_journal_suffixes[]; /* ends with NULL */
+/** project_is_conflict() - whether changing @path to @next, or deleting it if that is NULL, would undo a change of tasks.
+ * All paths that will be asked about must have had a project_manifest_entry() before the first call. */
+bool project_is_conflict(struct project_volume *v, const char *path,
+                         const Swarm__V1__ProjectEntry *next);
+/** project_journal_owner() - the file whose journal @path may be, such as "d/app.db" for "d/app.db-wal". Pure.
+ * Return: for sw_free(); NULL if there is none. */
+char *project_journal_owner(const char *path);
+/** project_find_journals() - add the journals of @path that tasks have written to @out. @has_content: not all are empty. */
+[[nodiscard]] int project_find_journals(struct project_volume *v, const char *path,
+                                        struct sw_strs *out, bool *has_content);
+/** project_forget_journals() - have the directories read again. */
+void project_forget_journals(struct project_volume *v);
 
-/** project_holds_data() - whether changing @path to @next, or deleting it if that is NULL, could destroy a database. */
-bool project_holds_data(struct project_volume *v, const char *path,
-                        const struct project_item *next);
-/** project_may_replace() - whether project_permit_replacing() applies to @path and @archive. */
+/* ---- permission.c ---- */
+
+/** project_may_replace() - whether project_permit_replacing() applies to @path and the archive with this digest. */
 bool project_may_replace(const struct project_volume *v, const char *path,
-                         const struct sw_buf *archive);
+                         const uint8_t archive[SW_SHA256_BYTES]);
 /** project_permission_name() - the file that records this, for sw_free(). */
 char *project_permission_name(const char *path);
 
@@ -166,5 +184,8 @@ bool project_link_from_peer(const struct project_update *u, const struct project
 /** project_import() - if the directory @root is an ordinary volume, move its content to SW_PROJECT_ROOT.
  * With @is_file, its only entry gets that name. */
 [[nodiscard]] int project_import(int root, bool is_file);
+/** project_import_source() - what project_import() would move: "." or the name of the only entry.
+ * Return: for sw_free(); NULL if nothing, or if @root cannot be read. */
+char *project_import_source(int root, bool is_file);
 
 #endif

@@ -30,15 +30,15 @@ struct project_update {    /* owns its members; release with project_update_fini
     uint32_t uid, gid; /* of new files */
     bool is_root;      /* the container starts as root, although @uid may be another user */
     bool read_only;
-    bool is_outdated;     /* other archives decide the files; see rule 11 of the README */
-    bool check_only;      /* only fill @data, ignoring permissions; @archive may be a listing */
+    bool is_outdated; /* other archives decide the files; see rule 11 of the README */
+    bool check_only;  /* only fill @conflicts, ignoring permissions; @archive may be a listing */
     atomic_bool canceled; /* may be set by another thread */
 
     /* The result: where files were kept aside, relative to the volume. */
     struct sw_strs kept;           /* a task had changed them */
     struct sw_strs kept_untracked; /* the project has deleted them, and Git has no copy */
-    /* The files that were not changed as the archive says, because they hold the data of tasks. */
-    struct sw_strs data;
+    /* The files that were not changed as the archive says, because tasks have changed them too. */
+    struct sw_strs conflicts;
 };
 
 /** project_update() - bring the subpath to the version. It can be repeated after any failure, also with
@@ -47,8 +47,8 @@ struct project_update {    /* owns its members; release with project_update_fini
  * -errno. */
 [[nodiscard]] int project_update(struct project_update *u, struct sw_err *err);
 void project_update_fini(struct project_update *u);
-/** project_permit_replacing() - let the next update that changes @path in the directory @volume do so although it
- * holds data, if its archive has the SHA-256 @archive. Return: 0; -errno. */
+/** project_permit_replacing() - let the next update that changes @path in the directory @volume do so although
+ * tasks have changed it, if its archive has the SHA-256 @archive. Return: 0; -errno. */
 [[nodiscard]] int project_permit_replacing(const char *volume, const char *path,
                                            const uint8_t archive[SW_SHA256_BYTES],
                                            struct sw_err *err);

@@ -3,8 +3,9 @@
  *
  * How it works. Each step is synced before the next one begins:
  *
- * 1. New entries are created in a staging directory, so a full disk fails before a task sees any change.
- * 2. The manifest is saved with the changes as pending.
+ * 1. The changes are planned, without those that conflict with a change of tasks. New entries are created
+ *    in a staging directory, so a full disk fails before a task sees any change.
+ * 2. The manifest is saved with the changes as pending. Those that conflict by now are dropped.
  * 3. Entries are deleted, children first, and then renamed into place, parents first.
  * 4. The manifest is saved with the new entries and the version.
  *
@@ -43,7 +44,9 @@ struct update {
     unsigned kept_number;       /* the name of the last */
     unsigned syncs;
     bool compared, has_data; /* see has_data() */
-    struct sw_strs replaced; /* the files with data that the user has named */
+    struct sw_strs replaced; /* the files with a conflict that the user has named */
+    bool has_digest;
+    uint8_t digest[SW_SHA256_BYTES]; /* of the archive */
 };
 
 /* ---- paths and syncs ------------------------------------------------------------------------- */
@@ -159,15 +162,24 @@ static const struct project_item *item_above(const struct update *x, const char 
     return NULL;
 }
 
+static bool is_permitted(struct update *x, const char *path)
+{
+    if (x->u->check_only)
+        return false;
+    if (!x->has_digest)
+        x->has_digest = project_archive_digest(&x->u->archive, x->digest);
+    return x->has_digest && project_may_replace(&x->v, path, x->digest);
+}
+
 /* Whether @path must stay as it is, although the project changes it to @next or deletes it. */
-static bool is_protected(struct update *x, const char *path, const struct project_item *next)
+static bool is_protected(struct update *x, const char *path, const Swarm__V1__ProjectEntry *next)
 {
     bool permitted;
 
-    if (!project_holds_data(&x->v, path, next))
+    if (sw_strs_has(&x->replaced, path) || !project_is_conflict(&x->v, path, next))
         return false;
-    permitted = !x->u->check_only && project_may_replace(&x->v, path, &x->u->archive);
-    sw_strs_add(permitted ? &x->replaced : &x->u->data, path);
+    permitted = is_permitted(x, path);
+    sw_strs_add(permitted ? &x->replaced : &x->u->conflicts, path);
     return !permitted;
 }
 
@@ -220,9 +232,52 @@ static void compare_with_base(struct update *x, struct project_item *it)
     e->uid = base->uid;
     it->unsent |= x->u->is_outdated && base->mode != 0 && !S_ISDIR(e->mode);
     it->changed = !it->unsent && (e->mode != base->mode || !project_same_content(e, base));
-    it->needed |= strcmp(e->path, x->u->subpath) == 0;
-    if (it->parent != NULL)
-        it->parent->needed |= it->needed || it->changed;
+    it->needed = sw_container_path_contains(e->path, x->u->subpath);
+}
+
+/* Whether the mount can exist only if what the disk has at @it is replaced. */
+static bool prevents_mount(const struct update *x, const struct project_item *it, mode_t found)
+{
+    if (!it->needed || (found & S_IFMT) == (it->entry->mode & S_IFMT))
+        return false;
+    /* If the project turns the mounted file into a directory or the reverse, the former may have data. */
+    return !it->changed || strcmp(it->entry->path, x->u->subpath) != 0 ||
+           !(S_ISREG(found) || S_ISDIR(found));
+}
+
+/* The journals of the node are moved aside with their file, so it needs those of the project. */
+static bool is_journal_of_replaced(const struct update *x, const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *owner = x->replaced.n > 0 ? project_journal_owner(path) : nullptr;
+
+    return owner != nullptr && sw_strs_has(&x->replaced, owner);
+}
+
+/* Decides whether the change of @it is made. Its parent has been decided. */
+static int compare_with_disk(struct update *x, struct project_item *it)
+{
+    const Swarm__V1__ProjectEntry *e = it->entry, *base = project_manifest_entry(&x->v, e->path);
+    PROJECT_FILE(f);
+    int r;
+
+    it->ignored = it->unsent || (it->parent != nullptr && it->parent->ignored);
+    it->resets =
+        (it->parent != nullptr && it->parent->resets) || is_journal_of_replaced(x, e->path);
+    if (it->ignored || !(it->changed || it->needed || it->resets))
+        return 0;
+    r = project_volume_find(&x->v, e->path, &f);
+    it->resets |= prevents_mount(x, it, f.st.st_mode);
+    if (it->resets)
+        it->changed = true;
+    else if (project_same_content(base,
+                                  e)) /* a new mode brings back no file that a task has removed */
+        it->changed &= (f.st.st_mode & S_IFMT) == (e->mode & S_IFMT);
+    if (r < 0 || !it->changed)
+        return r;
+    it->ignored = (S_ISREG(f.st.st_mode) && stands_for_unsent_file(x, it)) ||
+                  (!it->resets && is_protected(x, e->path, e));
+    it->resets |= sw_strs_has(&x->replaced, e->path);
+    return 0;
 }
 
 static int plan_item(struct update *x, struct project_item *it)
@@ -230,15 +285,11 @@ static int plan_item(struct update *x, struct project_item *it)
     Swarm__V1__ProjectEntry *e = it->entry;
     bool is_new;
     PROJECT_FILE(f);
-    const int r = project_file_open(&f, x->v.root, e->path);
+    const int r = it->needed || it->changed ? project_volume_find(&x->v, e->path, &f) : 0;
 
     is_new = (f.st.st_mode & S_IFMT) != (e->mode & S_IFMT);
-    it->missing = (it->needed && is_new) || (it->parent != NULL && it->parent->missing);
-    it->changed |= it->missing;
-    it->ignored = it->unsent ||
-                  (it->changed && S_ISREG(f.st.st_mode) && stands_for_unsent_file(x, it)) ||
-                  (it->changed && !it->has_children && is_protected(x, e->path, it));
-    it->changed &= !it->ignored;
+    it->missing = (it->needed || it->resets) && is_new;
+    it->changed = (it->changed || it->missing) && !it->ignored;
     if (r < 0 || !it->changed)
         return r;
     if (is_new) {
@@ -269,17 +320,58 @@ static void keep_copied_files(struct update *x)
 
 static int plan(struct update *x)
 {
-    int r = x->u->check_only ? 0 : project_import(x->v.root, S_ISREG(x->items.v[0]->entry->mode));
+    const bool is_file = S_ISREG(x->items.v[0]->entry->mode);
+    int r = 0;
 
+    if (x->u->check_only)
+        x->v.not_imported = project_import_source(x->v.root, is_file);
+    else
+        r = project_import(x->v.root, is_file);
     keep_copied_files(x);
     drop_versions(x, NULL);
+    for (size_t i = 0; i < x->items.n; i++)
+        compare_with_base(x, x->items.v[i]);
     if (!x->u->is_outdated)
         plan_deletions(x);
-    for (size_t i = x->items.n; i-- > 0;)
-        compare_with_base(x, x->items.v[i]);
+    for (size_t i = 0; r == 0 && i < x->items.n; i++)
+        r = compare_with_disk(x, x->items.v[i]);
+    for (size_t i = x->items.n; i-- > 0;) {
+        const struct project_item *it = x->items.v[i];
+
+        if (it->parent != nullptr)
+            it->parent->needed |= it->needed || (it->changed && !it->ignored);
+    }
     for (size_t i = 0; r == 0 && i < x->items.n; i++)
         r = plan_item(x, x->items.v[i]);
     return r;
+}
+
+/* Tasks have gone on writing while the new files were staged and synced. */
+static int drop_new_conflicts(struct update *x)
+{
+    Swarm__V1__ProjectManifest *m = x->v.manifest;
+    size_t n = 0;
+
+    project_forget_journals(&x->v);
+    for (size_t i = 0; i < x->n_deletions; i++) {
+        Swarm__V1__ProjectEntry *deletion = m->pending[i];
+
+        if (!is_protected(x, deletion->path, nullptr)) {
+            m->pending[i] = m->pending[n];
+            m->pending[n++] = deletion;
+        }
+    }
+    x->n_deletions = n;
+    for (size_t i = 0; i < x->items.n; i++) {
+        struct project_item *it = x->items.v[i];
+
+        if (it->changed && !it->resets && !it->has_children &&
+            is_protected(x, it->entry->path, it->entry)) {
+            it->changed = false;
+            it->ignored = true;
+        }
+    }
+    return 0;
 }
 
 /* ---- staging --------------------------------------------------------------------------------- */
@@ -372,33 +464,40 @@ static int keep_as(struct update *x, int dir, const char *name, const char *path
     return 0;
 }
 
-/* The journal of a database would corrupt the file that takes its place, so it is moved first. */
 static int keep_aside(struct update *x, int dir, const char *path)
 {
-    SW_CLEANUP(sw_strs_fini) struct sw_strs journals = { 0 };
-
-    for (const char *const *s = project_journal_suffixes; *s != NULL; s++) {
-        SW_CLEANUP(sw_free_ptr) char *journal = sw_asprintf("%s%s", path, *s);
-        const int r = sw_strs_has(&x->replaced, path)
-                          ? keep_as(x, dir, basename(journal), journal, &journals)
-                          : 0;
-
-        if (r < 0 && r != -ENOENT)
-            return r;
-    }
     return keep_as(x, dir, basename(path), path, &x->u->kept);
+}
+
+/* The journal of a database would corrupt the file that takes its place, so it is moved first. */
+static int keep_journals(struct update *x, int dir, const char *path, const struct project_file *f)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs journals = { 0 };
+    SW_CLEANUP(sw_strs_fini) struct sw_strs with_file = { 0 }; /* only the file is reported */
+    bool has_content;
+    int r = sw_strs_has(&x->replaced, path)
+                ? project_find_journals(&x->v, path, &journals, &has_content)
+                : 0;
+
+    for (size_t i = 0; r == 0 && i < journals.n; i++) {
+        r = keep_as(x, dir, basename(journals.v[i]), journals.v[i],
+                    f->st.st_mode != 0 ? &with_file : &x->u->kept);
+        r = r == -ENOENT ? 0 : r;
+    }
+    return r;
 }
 
 static int delete_entry(struct update *x, const Swarm__V1__ProjectEntry *base)
 {
     SW_CLEANUP(sw_close_ptr) int dir = open_parent(x, base->path);
     PROJECT_FILE(f);
-    const int r = project_file_open(&f, x->v.root, base->path);
+    int r = project_file_open(&f, x->v.root, base->path);
 
     if (r < 0 || f.st.st_mode == 0)
         return r;
-    if (dir < 0)
-        return dir;
+    r = dir < 0 ? dir : keep_journals(x, dir, base->path, &f);
+    if (r < 0)
+        return r;
     if (!S_ISDIR(base->mode) &&
         (!project_file_matches(&f, base) || sw_strs_has(&x->replaced, base->path)))
         return keep_aside(x, dir, base->path);
@@ -474,9 +573,10 @@ static int make_room(struct update *x, int dir, const struct project_file *f,
     const bool is_dir = S_ISDIR(f->st.st_mode);
     const bool is_mount_point = base->mode == 0 && (is_dir || f->st.st_size == 0) &&
                                 project_manifest_has_mount_point(&x->v, e->path);
+    const int r = keep_journals(x, dir, e->path, f);
 
-    if (f->st.st_mode == 0)
-        return 0;
+    if (r < 0 || f->st.st_mode == 0)
+        return r;
     if ((!is_mount_point && !project_file_matches(f, base)) || sw_strs_has(&x->replaced, e->path))
         return keep_aside(x, dir, e->path);
     if (S_ISREG(base->mode) && S_ISREG(e->mode) && strcmp(e->path, x->u->subpath) == 0)
@@ -661,7 +761,8 @@ static void update_fini(struct update *x)
 int project_update(struct project_update *u, struct sw_err *err)
 {
     static int (*const steps[])(struct update *) = {
-        plan, stage, end_step, commit, keep_written_previous, record, take_ownership, end_step
+        plan,   stage,          end_step, drop_new_conflicts, commit, keep_written_previous,
+        record, take_ownership, end_step
     };
     SW_CLEANUP(update_fini) struct update x = { .u = u, .records = -1, .staging = -1, .kept = -1 };
     int r = project_volume_open(&x.v, u->volume, u->check_only ? LOCK_SH : LOCK_EX);
@@ -697,5 +798,5 @@ void project_update_fini(struct project_update *u)
     sw_strs_fini(&u->peers);
     sw_strs_fini(&u->kept);
     sw_strs_fini(&u->kept_untracked);
-    sw_strs_fini(&u->data);
+    sw_strs_fini(&u->conflicts);
 }

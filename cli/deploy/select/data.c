@@ -2,18 +2,16 @@
 #include "cli/deploy/select/data.h"
 
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "cli/base/text.h"
 #include "cli/client/digest.h"
 #include "cli/deploy/read/inputs.h"
-#include "common/base/id.h"
 #include "common/base/macro.h"
-#include "common/crypto/secret.h"
 #include "common/project/chunks.h"
 #include "common/rules/service/project_files.h"
 #include "common/tar/tar.h"
-
-#define NAMED_MAX 20 /* files in one refusal */
 
 struct listing {
     const char *next; /* what the reader has not been given yet */
@@ -29,10 +27,7 @@ static int list_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
 
     (void)err;
     if (e->type == TAR_FILE) {
-        sw_buf_puts(&link, digest);
-        if (memchr(l->next, 0, (size_t)e->size) != NULL)
-            sw_buf_putc(&link, SW_PROJECT_LISTED_BINARY);
-        sw_buf_printf(&link, "%zu", (size_t)e->size);
+        sw_buf_printf(&link, "%s%zu", digest, (size_t)e->size);
         listed.link = (char *)link.data;
         listed.size = 0;
     }
@@ -95,15 +90,11 @@ static char *url_of(const json_t *copy, const char *action, const char *path)
     return cli_take(&url);
 }
 
-static char *permit_url(const json_t *copy, const char *path, const struct sw_buf *tar)
+static char *permit_url(const json_t *copy, const char *path, const char *digest)
 {
     SW_CLEANUP(sw_free_ptr) char *url = url_of(copy, "/permit-replacing", path);
-    uint8_t digest[SW_SHA256_BYTES];
-    char hex[2 * SW_SHA256_BYTES + 1];
 
-    sw_sha256(sw_buf_str(tar), tar->len, digest);
-    sw_hex(digest, sizeof(digest), hex);
-    return cli_printf("%s&archive=%s", url, hex);
+    return cli_printf("%s&archive=%s", url, digest);
 }
 
 /* @out: the paths in the volume. */
@@ -136,7 +127,7 @@ static char *options_for(const struct deploy_mounts *m, const char *option,
 {
     struct sw_buf text = SW_BUF_INIT;
 
-    for (size_t i = 0; i < SW_MIN(paths->n, NAMED_MAX); i++) {
+    for (size_t i = 0; i < paths->n; i++) {
         SW_CLEANUP(sw_free_ptr) char *relative = project_relative(m->source->dir, paths->v[i]);
         SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(relative);
 
@@ -153,19 +144,30 @@ static void refuse(const struct deploy_mounts *m, const struct strv *paths)
     SW_CLEANUP(sw_free_ptr) char *replace = options_for(m, "upload", paths);
 
     deploy_refuse(m->command,
-                  "%s%s: the deploy would replace or delete data that tasks have written\n"
+                  "%s%s: the deploy would undo what tasks have changed there\n"
                   "  Pass%s to keep the cluster's file%s.\n"
                   "  Pass%s to apply this machine's version, and move the cluster's aside.",
                   first, paths->n > 1 ? more : "", keep, paths->n > 1 ? "s" : "", replace);
 }
 
-static bool names_file_of(const struct strv *named, const struct project_archive *a)
+/* Whether one of @named is a file in @mount, or one that the project has deleted. */
+static bool names_file_in(const struct strv *named, const struct project_mount *mount)
 {
     for (size_t i = 0; i < named->n; i++) {
-        if (strv_has(&a->files, named->v[i]))
+        struct stat st;
+
+        if (project_below(mount->path, named->v[i]) != nullptr &&
+            (stat(named->v[i], &st) < 0 || !S_ISDIR(st.st_mode)))
             return true;
     }
     return false;
+}
+
+/* Whether later deploys need the --upload of @path to send it at all. */
+static bool is_sent_by_option(const struct project_tree *t, const char *path)
+{
+    return project_git_find(&t->git, path) == nullptr && !strv_has(&t->sources, path) &&
+           access(path, F_OK) == 0;
 }
 
 bool data_check(const struct deploy_mounts *m, const struct project_tree *t,
@@ -176,12 +178,13 @@ bool data_check(const struct deploy_mounts *m, const struct project_tree *t,
     const size_t n_permits = out->permits.n;
     SW_CLEANUP(strv_fini) struct strv refused = { 0 };
     SW_CLEANUP(strv_fini) struct strv named = { 0 };
+    SW_CLEANUP(sw_free_ptr) char *digest = nullptr;
     const json_t *copy, *each;
     size_t i, k;
 
     inputs_paths(m->source->dir, m->command->typed, "upload", &named);
     /* A node may have left out a file of the deployed archive, which --upload now asks for. */
-    if (!is_changed && !names_file_of(&named, a))
+    if (!is_changed && !names_file_in(&named, mount))
         return false;
     json_array_foreach(m->copies, i, copy)
     {
@@ -195,18 +198,24 @@ bool data_check(const struct deploy_mounts *m, const struct project_tree *t,
             (*state != '\0' && strcmp(state, "current") != 0 && strcmp(state, "unused") != 0))
             continue;
         r = ask_node(m, copy, mount, &a->tar, &paths, &why);
-        /* After any other failure, the node still protects the data when it applies the archive. */
-        if (r < 0 && r != SW_E_NOT_FOUND && names_file_of(&named, a) && !js_bool(copy, "NoData"))
-            deploy_refuse(m->command, "%s: --upload cannot replace data: %s", mount->place,
-                          why.msg);
+        /* After any other failure, the node still protects the files when it applies the archive. */
+        if (r < 0 && r != SW_E_NOT_FOUND && names_file_in(&named, mount) &&
+            !js_bool(copy, "NoData"))
+            compose_warn(&stack_world,
+                         "%s: --upload replaces no file that tasks have changed, because their "
+                         "node cannot be asked: %s",
+                         mount->place, why.msg);
         json_array_foreach(paths, k, each)
         {
             const char *rest = project_below(SW_PROJECT_ROOT, js_text(each));
             SW_CLEANUP(sw_free_ptr) char *path = project_join(root, rest != NULL ? rest : "");
 
             if (strv_has(&named, path)) {
-                strv_add(&out->replaced, path);
-                strv_take(&out->permits, permit_url(copy, js_text(each), &a->tar));
+                if (digest == nullptr)
+                    digest = digest_hex_of(sw_buf_str(&a->tar), a->tar.len);
+                if (!is_sent_by_option(t, path))
+                    strv_add(&out->replaced, path);
+                strv_take(&out->permits, permit_url(copy, js_text(each), digest));
             } else if (!project_is_declined(t, path)) {
                 sw_strs_insert(&refused, path);
             }

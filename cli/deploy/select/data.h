@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * data.h - keep a deploy from replacing the data of tasks, such as a database that Git tracks.
+ * data.h - refuse a deploy that would undo what tasks have changed, such as a database that Git tracks.
  *
- * Only a node knows what its tasks have written, and it never replaces such a file without permission
+ * Only a node knows what its tasks have changed, and it never replaces such a file without permission
  * (agent/volume/project). The client asks it first, so that the user can decide before anything changes. */
 #ifndef SWARM_CLI_DEPLOY_SELECT_DATA_H
 #define SWARM_CLI_DEPLOY_SELECT_DATA_H

@@ -10,8 +10,8 @@ struct deploy_files {   /* {0} is empty */
     json_t *parts;      /* the secrets to create; or NULL */
     json_t *chunks;     /* of @parts: SHA-256 in hex -> the bytes */
     struct strv sent;   /* the regular files in @parts; absolute */
-    struct strv replaced; /* the files with data for which --upload was typed; absolute */
-    struct strv permits;  /* the requests that let the nodes replace those */
+    struct strv replaced; /* those whose --upload only overrides a change of tasks; absolute */
+    struct strv permits;  /* the requests that let the nodes replace what tasks have changed */
 };
 
 /** files_select() - pack the mounted paths, compare them with the cluster's, and print what is sent and what is left out.

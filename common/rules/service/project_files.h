@@ -24,8 +24,6 @@
 #ifndef SWARM_COMMON_RULES_SERVICE_PROJECT_FILES_H
 #define SWARM_COMMON_RULES_SERVICE_PROJECT_FILES_H
 
-#include <stdbool.h>
-
 /* Its value is the path that SW_PROJECT_ROOT stands for, relative to the project, such as "./data". */
 #define SW_LABEL_PROJECT_PATH "swarm.project.path"
 /* The stack whose "deploy --import" has created a volume, and may remove it again. The node drops this label before
@@ -44,8 +42,7 @@
 #define SW_PROJECT_UID_UNSENT 2u
 
 /* A *listing* is an archive without the content of its regular files. In its place, the link name of such an
- * entry is the SHA-256 in hex, this mark if the content has a zero byte, and the size in decimal. */
-#define SW_PROJECT_LISTED_BINARY '*'
+ * entry is the SHA-256 in hex and the size in decimal. A client of 2.0 may put "*" between them, which is ignored. */
 
 /* In the message of a task's status, this precedes each warning about files that were kept aside. */
 #define SW_PROJECT_KEPT_NOTICE "; warning: "
@@ -57,9 +54,5 @@
 /* Of one archive. Beyond its content and names, an entry has at most two headers, the keywords of the
  * first one, and two paddings. */
 #define SW_PROJECT_ARCHIVE_BYTES_MAX (SW_PROJECT_BYTES_MAX + SW_PROJECT_ENTRIES_MAX * 2112u)
-
-/** sw_project_is_asset() - whether the name is that of a picture, font, program or the like, which is
- * binary but no part of a database. */
-bool sw_project_is_asset(const char *path);
 
 #endif

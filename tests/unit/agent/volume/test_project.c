@@ -30,14 +30,16 @@
 
 static struct {
     char dir[64];
-    unsigned fail_in; /* syncs and renames until one fails; 0: none does */
-    unsigned link_in; /* the same, until a task replaces files/d with a link */
+    unsigned fail_in;       /* syncs and renames until one fails; 0: none does */
+    unsigned link_in;       /* the same, until a task replaces files/d with a link */
+    const char *late_write; /* a task writes this file at the next sync */
     unsigned seed;
     size_t chunk_bytes; /* 0: archives are not compressed */
+    uint64_t revision;  /* gives an equal archive another version */
     uint32_t uid;
     bool read_only, offline, check_only, is_outdated;
     const char *mount_point, *peer;
-    size_t kept, data;
+    size_t kept, conflicts;
     char kept_first[128];
     uint64_t tokens; /* see find_tokens() */
     struct sw_err err;
@@ -48,9 +50,14 @@ int __wrap_syncfs(int fd);
 int __wrap_renameat2(int from, const char *a, int to, const char *b, unsigned flags);
 int __real_renameat2(int from, const char *a, int to, const char *b, unsigned flags);
 
+static void put(const char *path, const char *text);
+
 int __wrap_fsync(int fd)
 {
     (void)fd;
+    if (t.late_write != nullptr)
+        put(t.late_write, "late");
+    t.late_write = nullptr;
     if (t.link_in > 0 && --t.link_in == 0) {
         assert_int_equal(rename("v/files/d", "v/files/moved"), 0);
         assert_int_equal(symlink("../../outside", "v/files/d"), 0);
@@ -152,7 +159,9 @@ static int update_at(const char *subpath, const char *words)
     SW_CLEANUP(project_update_fini)
     struct project_update u = { .volume = sw_strdup("v"),
                                 .subpath = sw_strdup(subpath),
-                                .version = words != NULL ? sw_hash_bytes(words, strlen(words)) : 0,
+                                .version = words != NULL
+                                               ? sw_hash_bytes(words, strlen(words)) + t.revision
+                                               : 0,
                                 .uid = t.uid,
                                 .gid = getgid(),
                                 .read_only = t.read_only,
@@ -170,7 +179,7 @@ static int update_at(const char *subpath, const char *words)
         sw_strs_add(&u.peers, t.peer);
     r = project_update(&u, &t.err);
     t.kept += u.kept.n + u.kept_untracked.n;
-    t.data = u.data.n;
+    t.conflicts = u.conflicts.n;
     if (u.kept.n > 0)
         (void)snprintf(t.kept_first, sizeof(t.kept_first), "v/%s", u.kept.v[0]);
     return r;
@@ -337,8 +346,8 @@ static void damaged_or_missing_manifest_loses_nothing(void **state)
     put("v/files/b", "task");
     remove_path("v/" SW_PROJECT_RECORDS);
     update("/ /a=1 /b=1");
-    assert_int_equal(t.kept, 1);
-    assert_string_equal(get("v/kept/1/files/b"), "=task");
+    assert_int_equal(t.conflicts, 1);
+    assert_string_equal(get("v/files/b"), "=task");
     assert_string_equal(get("v/files/data"), "=rows");
 }
 
@@ -389,41 +398,6 @@ static void untracked_files_stay_in_a_volume_with_data(void **state)
     assert_string_equal(get("v/kept/1/files/db/a"), "=1");
 }
 
-static void written_binary_file_is_neither_replaced_nor_deleted(void **state)
-{
-    static const char *const versions[] = { "/ /db=~2", "/ /db=", "/ /db>other", "/", NULL };
-
-    (void)state;
-    update("/ /db=~1");
-    put("v/files/db", "~rows");
-    put("v/files/untracked", "~rows");
-    for (size_t i = 0; i < SW_ARRAY_LEN(versions); i++) {
-        update(versions[i]);
-        assert_int_equal(t.data, 1);
-        assert_string_equal(get("v/files/db"), "=~rows");
-    }
-    update("/ /db=~1 /untracked=~1 /untracked-wal=~1");
-    assert_int_equal(t.data, 2);
-    assert_string_equal(get("v/files/untracked"), "=~rows");
-    assert_string_equal(get("v/files/untracked-wal"), "-");
-    assert_int_equal(t.kept, 0);
-}
-
-static void journal_protects_its_database_but_no_other_kind_of_file(void **state)
-{
-    (void)state;
-    update("/ /conf=1 /d /d/other=~1 /db=~1 /logo.png=~1");
-    put("v/files/db-wal", "rows");
-    put("v/files/d/log", "text");
-    update("/ /conf=2 /d /d/other=~2 /db=~2 /logo.png=~2 /new=~2");
-    assert_int_equal(t.data, 1);
-    assert_string_equal(get("v/files/db"), "=~1");
-    assert_string_equal(get("v/files/conf"), "=2");
-    assert_string_equal(get("v/files/d/other"), "=~2");
-    assert_string_equal(get("v/files/logo.png"), "=~2");
-    assert_string_equal(get("v/files/new"), "=~2");
-}
-
 static void permit(const char *path, const char *words)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf archive = SW_BUF_INIT;
@@ -432,6 +406,239 @@ static void permit(const char *path, const char *words)
     pack(words, &archive);
     sw_sha256(archive.data, archive.len, digest);
     assert_int_equal(project_permit_replacing("v", path, digest, &t.err), 0);
+}
+
+/* @words are those of an archive, with "-/path" for a deletion. */
+static void change_as_a_task(const char *words)
+{
+    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(words);
+
+    for (char *w = strtok(copy, " "); w != nullptr; w = strtok(nullptr, " ")) {
+        const bool deletes = *w == '-';
+        const size_t n = strcspn(w += deletes, "=>");
+        SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("v/files%.*s", (int)n, w);
+
+        remove_path(path);
+        if (w[n] == '=')
+            put(path, w + n + 1);
+        else if (w[n] == '>')
+            assert_int_equal(symlink(w + n + 1, path), 0);
+        else if (!deletes)
+            assert_int_equal(mkdir(path, 0755), 0);
+    }
+}
+
+/* @words as for change_as_a_task(). */
+static void expect_files(const char *name, const char *dir, const char *words)
+{
+    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(words);
+
+    for (char *w = strtok(copy, " "); w != nullptr; w = strtok(nullptr, " ")) {
+        const bool is_missing = *w == '-';
+        const size_t n = strcspn(w += is_missing, "=*>");
+        SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s%.*s", dir, (int)n, w);
+
+        if (strcmp(get(path), is_missing ? "-" : w + n) != 0)
+            fail_msg("%s: %s is \"%s\"", name, path, get(path));
+    }
+}
+
+static void three_versions_decide_about_a_file(void **)
+{
+    static const struct {
+        const char *name, *deployed, *tasks, *project;
+        const char *result;
+        const char *conflicts[2];
+        const char *replaced, *kept; /* after permissions for the conflicts */
+    } cases[] = {
+        { "only the project", "/ /.env=1 /db=~1 /model.pkl=~1 /old=~1",
+          "/db=~rows /db-wal=~rows /.env.local.php=x /model.pkl.lock=x",
+          "/ /.env=2 /db=~1 /model.pkl=~2 /new.pkl=~1",
+          .result = "/.env=2 /db=~rows /db-wal=~rows /model.pkl=~2 /new.pkl=~1 -/old" },
+        { "only tasks", "/ /a=1 /b=1 /c=1", "/a=task -/b", "/ /a=1 /b=1 /c=2",
+          .result = "/a=task -/b /c=2" },
+        { "both alike", "/ /a=1 /b=1", "/a=2 -/b /c=1", "/ /a=2 /c=1", .result = "/a=2 -/b /c=1" },
+        { "only a new mode", "/ /a=1 /b=1", "/a=task -/b", "/ /a*1 /b*1", .result = "/a*task -/b" },
+        { "both change",
+          "/ /a=1 /b=1",
+          "/a=task",
+          "/ /a=2 /b=2",
+          .result = "/a=task /b=2",
+          { "/a" },
+          "/a=2",
+          "/a=task" },
+        { "both add", "/", "/a=task", "/ /a=1", .result = "/a=task", { "/a" }, "/a=1", "/a=task" },
+        { "the project deletes",
+          "/ /d /d/a=1 /d/b=1",
+          "/d/a=task",
+          "/",
+          .result = "/d/a=task -/d/b",
+          { "/d/a" },
+          "-/d/a",
+          "/d/a=task" },
+        { "tasks delete", "/ /a=1", "-/a", "/ /a=2", .result = "-/a", { "/a" }, "/a=2" },
+        { "tasks delete the directory",
+          "/ /d /d/a=1 /d/b=1",
+          "-/d",
+          "/ /d /d/a=2 /d/b=1",
+          .result = "-/d",
+          { "/d/a" },
+          "/d/a=2 -/d/b" },
+        { "new file in a deleted directory", "/ /d /d/a=1", "-/d", "/ /d /d/a=1 /d/b=1",
+          .result = "-/d/a /d/b=1" },
+        { "new file below a link of tasks",
+          "/ /d",
+          "/d>x",
+          "/ /d /d/a=1",
+          .result = "/d>x",
+          { "/d/a" },
+          "/d/a=1",
+          "/d>x" },
+        { "file becomes a link",
+          "/ /a=1",
+          "/a=task",
+          "/ /a>x",
+          .result = "/a=task",
+          { "/a" },
+          "/a>x",
+          "/a=task" },
+        { "file becomes a directory",
+          "/ /a=1",
+          "/a=task",
+          "/ /a /a/b=1",
+          .result = "/a=task",
+          { "/a" },
+          "/a/b=1",
+          "/a=task" },
+        { "directory becomes a file",
+          "/ /d /d/e",
+          "/d/e/a=task",
+          "/ /d=1",
+          .result = "/d/e/a=task",
+          { "/d" },
+          "/d=1",
+          "/d/e/a=task" },
+        { "only the journal is written",
+          "/ /db=1",
+          "/db-wal=rows /db-shm= /db.log=x",
+          "/ /db=2",
+          .result = "/db=1 /db-wal=rows",
+          { "/db" },
+          "/db=2 -/db-wal -/db-shm /db.log=x",
+          "/db=1 /db-wal=rows" },
+        { "journal of DuckDB",
+          "/ /db=1",
+          "/db.wal=rows",
+          "/",
+          .result = "/db=1",
+          { "/db" },
+          "-/db -/db.wal",
+          "/db=1 /db.wal=rows" },
+        { "empty journal", "/ /db=1", "/db-journal=", "/ /db=2", .result = "/db=2" },
+        { "similar names are no journals", "/ /a=1 /a-b=1", "/a-1.log=x /ab=x /a-dir",
+          "/ /a=2 /a-b=2", .result = "/a=2 /a-b=2" },
+        { "journal without its file",
+          "/",
+          "/db-wal=rows",
+          "/ /db=1",
+          .result = "-/db",
+          { "/db" },
+          "/db=1 -/db-wal",
+          "/db-wal=rows" },
+        { "journal of another machine",
+          "/",
+          "/db=rows",
+          "/ /db-wal=1",
+          .result = "-/db-wal",
+          { "/db-wal" },
+          "/db=rows /db-wal=1" },
+        { "both have a journal",
+          "/ /db=1",
+          "/db-wal=rows",
+          "/ /db=2 /db-wal=2",
+          .result = "/db=1 /db-wal=rows",
+          { "/db", "/db-wal" },
+          "/db=2 /db-wal=2",
+          "/db=1 /db-wal=rows" },
+        { "tracked journal",
+          "/ /db=1 /db-wal=1",
+          "/db-wal=rows",
+          "/ /db=2 /db-wal=1",
+          .result = "/db=1 /db-wal=rows",
+          { "/db" },
+          "/db=2 /db-wal=1",
+          "/db=1 /db-wal=rows" },
+    };
+
+    for (const typeof(*cases) *c = cases; c < cases + SW_ARRAY_LEN(cases); c++) {
+        const size_t n = (c->conflicts[0] != nullptr) + (c->conflicts[1] != nullptr);
+
+        new_volume();
+        update(c->deployed);
+        change_as_a_task(c->tasks);
+        for (int checks = 1; checks >= 0; checks--) {
+            t.check_only = checks;
+            update(c->project);
+            if (t.conflicts != n)
+                fail_msg("%s: %zu conflicts", c->name, t.conflicts);
+        }
+        expect_files(c->name, "v/files", c->result);
+        expect_files(c->name, "v", "-/kept");
+        if (n == 0)
+            continue;
+        for (size_t i = 0; i < n; i++) {
+            SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("files%s", c->conflicts[i]);
+
+            permit(path, c->project);
+        }
+        t.revision++;
+        update(c->project);
+        assert_int_equal(t.conflicts, 0);
+        expect_files(c->name, "v/files", c->replaced);
+        expect_files(c->name, c->kept != nullptr ? "v/kept/1/files" : "v",
+                     c->kept != nullptr ? c->kept : "-/kept");
+    }
+}
+
+static void write_during_an_update_stays_in_place(void **)
+{
+    static const char *const written[] = { "v/files/a", "v/files/a-wal" };
+    static const char *const versions[] = { "/ /a=2 /c=2", "/ /c=2" };
+
+    for (size_t i = 0; i < 4; i++) {
+        new_volume();
+        update("/ /a=1 /b=1 /c=1");
+        t.late_write = written[i % 2];
+        update(versions[i / 2]);
+        assert_int_equal(t.conflicts, 1);
+        expect_files(versions[i / 2], "v/files", i % 2 == 0 ? "/a=late -/b /c=2" : "/a=1 -/b /c=2");
+    }
+    assert_int_equal(t.kept, 0);
+}
+
+static void mount_point_is_no_conflict(void **)
+{
+    t.mount_point = "files/.env";
+    update("/");
+    put("v/files/.env", "");
+    update("/ /.env=1");
+    assert_string_equal(get("v/files/.env"), "=1");
+    assert_false(has_data());
+}
+
+static void imported_volume_is_checked_without_a_change(void **)
+{
+    put("v/a", "rows");
+    t.check_only = true;
+    update("=1");
+    assert_int_equal(t.conflicts, 1);
+    put("v/b", "1");
+    update("/ /a=1 /b=1 /c=1");
+    assert_int_equal(t.conflicts, 1);
+    assert_string_equal(get("v/files"), "-");
+    t.check_only = false;
+    update("/ /a=1 /b=1 /c=1");
+    expect_files("imported", "v/files", "/a=rows /b=1 /c=1");
 }
 
 static void permission_of_a_refused_deploy_does_not_apply_to_a_rollback(void **state)
@@ -476,7 +683,7 @@ static void permission_replaces_a_database_and_its_journal_once(void **state)
     permit("files/db", "/ /db=~1");
     t.check_only = true;
     update("/ /db=~2 /new=1");
-    assert_int_equal(t.data, 1);
+    assert_int_equal(t.conflicts, 1);
     assert_string_equal(get("v/files/new"), "-");
     t.check_only = false;
     update("/ /db=~2");
@@ -643,7 +850,7 @@ static void update_is_a_three_way_merge(void **state)
     for (unsigned round = 0; round < 20 * seed_count(); round++) {
         const struct tree next = random_tree(false);
         const size_t written = pick(PATHS);
-        size_t conflicts = t.kept = 0;
+        size_t conflicts = 0;
         bool differs = false;
 
         if (disk.at[written][0] != '\0') {
@@ -652,25 +859,19 @@ static void update_is_a_three_way_merge(void **state)
             if (disk.at[written][0] == '=')
                 put(paths[written], disk.at[written] + 1);
         }
+        t.revision++;
         update(next.words);
         for (size_t i = 0; i < PATHS; i++) {
-            if (strcmp(next.at[i], base.at[i]) != 0) {
-                SW_CLEANUP(sw_free_ptr) char *kept = sw_asprintf("v/kept/1%s", paths[i] + 1);
-                const bool conflict = disk.at[i][0] != '-' && strcmp(disk.at[i], base.at[i]) != 0 &&
-                                      strcmp(disk.at[i], next.at[i]) != 0;
-
-                assert_string_equal(get(kept), conflict ? disk.at[i] : "-");
-                conflicts += conflict;
-                disk.at[i] = next.at[i];
-            }
+            if (strcmp(disk.at[i], base.at[i]) == 0 || strcmp(disk.at[i], next.at[i]) == 0)
+                base.at[i] = disk.at[i] = next.at[i];
+            conflicts += strcmp(next.at[i], base.at[i]) != 0;
             assert_string_equal(get(paths[i]), disk.at[i]);
-            differs |= strcmp(disk.at[i], next.at[i]) != 0;
+            differs |= strcmp(disk.at[i], base.at[i]) != 0;
         }
-        assert_int_equal(t.kept, conflicts);
-        assert_int_equal(has_data(), differs || conflicts > 0);
-        remove_path("v/kept");
-        base = next;
+        assert_int_equal(t.conflicts, conflicts);
+        assert_int_equal(has_data(), differs);
     }
+    assert_int_equal(t.kept, 0);
 }
 
 static void interrupt_an_update(void)
@@ -749,8 +950,12 @@ static void no_update_loses_what_a_task_has_written(void **state)
                 act_as_a_task(3 * round + n);
             before = find_tokens();
             interrupt_an_update();
-            if (pick(2) == 0)
-                update(random_tree(true).words);
+            if (pick(2) == 0) {
+                const struct tree next = random_tree(true);
+
+                permit(paths[pick(PATHS)] + strlen("v/"), next.words);
+                update(next.words);
+            }
             assert_int_equal(find_tokens(), before);
             assert_true(before == 0 || has_data());
         }
@@ -764,7 +969,8 @@ static void listing_is_checked_but_never_installed(void **state)
     struct project_update u = { .volume = sw_strdup("v"),
                                 .subpath = sw_strdup("files"),
                                 .version = 1 };
-    SW_CLEANUP(sw_free_ptr) char *link = sw_asprintf("%064d*4", 0);
+    SW_CLEANUP(sw_free_ptr)
+    char *link = sw_asprintf("%064d*4", 0); /* as a client of 2.0 sends it */
     char root[] = "mount", file[] = "mount/f";
 
     (void)state;
@@ -776,7 +982,7 @@ static void listing_is_checked_but_never_installed(void **state)
     assert_int_equal(project_update(&u, &t.err), SW_E_INVALID);
     u.check_only = true;
     assert_int_equal(project_update(&u, &t.err), 0);
-    assert_int_equal(u.data.n, 1);
+    assert_int_equal(u.conflicts.n, 1);
 }
 
 static nlink_t links_of(const char *path)
@@ -851,8 +1057,10 @@ int main(void)
         TEST(damaged_or_missing_manifest_loses_nothing),
         TEST(write_to_a_replaced_single_file_survives_any_update),
         TEST(untracked_files_stay_in_a_volume_with_data),
-        TEST(written_binary_file_is_neither_replaced_nor_deleted),
-        TEST(journal_protects_its_database_but_no_other_kind_of_file),
+        TEST(three_versions_decide_about_a_file),
+        TEST(write_during_an_update_stays_in_place),
+        TEST(mount_point_is_no_conflict),
+        TEST(imported_volume_is_checked_without_a_change),
         TEST(permission_of_a_refused_deploy_does_not_apply_to_a_rollback),
         TEST(permission_is_not_renewed_by_one_for_another_archive),
         TEST(permission_replaces_a_database_and_its_journal_once),
