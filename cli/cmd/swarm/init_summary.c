@@ -68,7 +68,7 @@ static void print_backups(struct cli *cli)
 
     if (r == SW_E_NOT_FOUND)
         printf("- Nothing is backed up.\n    swarm snapshot schedule --now --env-file FILE -o "
-               "recovery.key REPOSITORY\n");
+               "~/recovery.key REPOSITORY\n");
     else if (r < 0)
         print_unknown("backups are scheduled", &err);
     else if (js_is(schedule, "State", "suspended"))
