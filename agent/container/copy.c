@@ -33,6 +33,7 @@ struct copy {
     int cancel_fd;
     struct sw_err err;
     int result;
+    bool lacks_root;
 };
 
 struct writing {
@@ -51,6 +52,7 @@ static int run(struct copy *c, struct child *child, struct sw_err *err)
     sw_close_ptr(c->in ? &c->job.in : &c->job.out);
     while (r == 0) {
         r = child_read(child, c->cancel_fd, f, err);
+        c->lacks_root |= r == 0 && f->type == FRAME_IMPLIED;
         if (r == 0 && f->type == FRAME_DONE)
             break;
     }
@@ -112,6 +114,8 @@ static void finish_if_done(struct copy *c)
         return;
     c->finished = true;
     close_tar(c);
+    if (c->lacks_root && c->events.lacks_root != NULL)
+        c->events.lacks_root(c->events.arg);
     c->events.done(c->events.arg, c->result < 0 ? &c->err : NULL);
 }
 

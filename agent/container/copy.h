@@ -42,6 +42,8 @@ struct copy_events {
     /** done() - called once and last; the copy is freed. @err: NULL on success. */
     void (*done)(void *arg, const struct sw_err *err);
     void *arg;
+    /** lacks_root() - called before done() if the archive for a volume has no entry "./". May be NULL. */
+    void (*lacks_root)(void *arg);
 };
 
 /** copy_start() - @out: valid until done() or copy_cancel(). @events: copied. Return: 0, -errno. */

@@ -358,6 +358,71 @@ def test_volume_import_warns_of_an_archive_that_may_be_a_backup_or_the_content(l
     swarm(lab, "volume", "rm", "node2/ordinary", "node2/fourth.data")
 
 
+def owners(top):
+    return {(path.lstat().st_uid, path.lstat().st_gid) for path in [top, *top.rglob("*")]}
+
+
+def test_files_of_the_projects_owner_go_to_the_containers_user(lab, tmp_path):
+    """Docker Desktop lets every container write to the files of the user 501."""
+    write(tmp_path, {"own/sub/rows": "1", "mixed/rows": "1", "mixed/other": "1", "root/rows": "1", **compose(
+        app=service("./own:/own", "./mixed:/mixed", "./packed:/packed", user="472:5"), db=service("./root:/root"))})
+    os.symlink("../mixed", tmp_path / "own/link")
+    for path in tmp_path, *tmp_path.rglob("*"):
+        os.lchown(path, 70, 20)
+    os.chown(tmp_path / "mixed/other", 999, 20)
+    said = swarm(lab, "deploy", "--import=./own", "--import=./mixed", "--import=./root", "--import=./packed=-", "mac",
+                 cwd=tmp_path, stdin=archive({"rows": "1"})).stdout.decode()
+    assert re.findall(r"(.*): all files belong to the project's owner \(UID 70\)", said) == [
+        "./own", "./root", "./packed"]
+    assert owners(seen(lab, "mac_app", "/own")) == owners(seen(lab, "mac_app", "/packed")) == {(472, 5)}
+    assert describe(seen(lab, "mac_app", "/mixed")) == describe(tmp_path / "mixed")
+    assert describe(seen(lab, "mac_db", "/root")) == describe(tmp_path / "root")
+    assert os.listdir(seen(lab, "mac_app", "/packed")) == ["rows"]
+
+    os.chown(seen(lab, "mac_app", "/own/sub/rows"), 70, 20)
+    swarm(lab, "service", "update", "--force", "--wait", "mac_app")
+    assert seen(lab, "mac_app", "/own/sub/rows").stat().st_uid == 70
+    swarm(lab, "service", "update", "--user=33:33", "--wait", "mac_db")
+    assert owners(seen(lab, "mac_db", "/root")) == {(33, 33)}
+
+
+@pytest.mark.parametrize("mount, name, inner", [("db:/var/lib/db", "db", "var/lib/db"),
+                                                ("./data:/var/lib/db", "./data", "data")])
+def test_archive_with_only_the_mounts_directory_is_refused_with_both_ways_on(lab, tmp_path, mount, name, inner):
+    write(tmp_path, {**compose({"db": {}}, db=service(mount)), "x.tgz": archive({f"{inner}/rows": "1",
+                                                                                f"{inner}/{inner}/a": "2"})})
+    command = ("deploy", "--import", f"{name}=x.tgz")
+    said = swarm(lab, *command, "lead", cwd=tmp_path, fails=True).stderr
+    assert_nothing_is_left(lab, "lead")
+    content, itself = map(shlex.split, re.findall("add (--strip-components .*)", said))
+    assert "in common" in swarm(lab, *command, f"--strip-components={name}=4", "lead", cwd=tmp_path, fails=True).stderr
+    assert "no --import" in swarm(lab, *command, "--strip-components=x=1", "lead", cwd=tmp_path, fails=True).stderr
+    swarm(lab, *command, *content, "lead", cwd=tmp_path)
+    assert sorted(os.listdir(seen(lab, "lead_db", "/var/lib/db"))) == sorted(["rows", inner.split("/")[0]])
+    assert seen(lab, "lead_db", f"/var/lib/db/{inner}/a").read_text() == "2"
+    swarm(lab, *command, *itself, "kept", cwd=tmp_path)
+    assert seen(lab, "kept_db", f"/var/lib/db/{inner}/rows").read_text() == "1"
+
+
+def test_volume_import_refuses_such_an_archive_but_not_an_export(lab, tmp_path):
+    def load(content, *options, **how):
+        return swarm(lab, "volume", "import", "--replace", *options, "node2/again_db", stdin=content, **how).stderr
+
+    idle = service("db:/var/lib/db")
+    idle["deploy"]["replicas"] = 0
+    write(tmp_path, compose({"db": {}}, db=idle))
+    swarm(lab, "deploy", "again", cwd=tmp_path)
+    for directory, count in ("db", 1), ("var/lib/docker/volumes/again_db/_data", 6):
+        content = archive({f"{directory}/rows": "1"})
+        assert f"add --strip-components {count}\n".encode() in load(content, fails=True)
+        load(content, f"--strip-components={count}")
+        assert os.listdir(volume_archives.directory(lab, "again_db", 2)) == ["rows"]
+    load(archive({"other/rows": "1"}))
+    load(archive({"db/rows": "1"}), "--strip-components=0")
+    load(swarm(lab, "volume", "export", "node2/again_db", stdin=b"").stdout)
+    assert os.listdir(volume_archives.directory(lab, "again_db", 2)) == ["db"]
+
+
 def test_later_deploy_names_an_import_without_an_option_that_was_never_typed(lab, tmp_path):
     write(tmp_path, {**compose(db=service("./data:/data")), "data/rows": "1"})
     swarm(lab, "deploy", "--import=./data", "later", cwd=tmp_path)

@@ -15,7 +15,10 @@ http_handler volume_on_export;
  * and create it if necessary. replace=1 accepts a volume that has files, and force=1 one that is in
  * use. A new volume gets the JSON object in the parameter "labels". For content=1, see project_mark_as_content().
  * With supersede=STACK, the volume may exist only as an unused import of that stack, which the new one replaces.
- * With node=ID, any other node refuses. With warnings=1, the response has "Warnings" if project_is_ambiguous(). */
+ * With node=ID, any other node refuses. With warnings=1, the response has "Warnings" if project_is_ambiguous().
+ * strip=N removes leading directories. "targets" is a JSON array of absolute paths: if the archive has no entry "./" and
+ * project_find_leading_target() finds one, nothing is imported, and the response has it in "LeadingDirectory".
+ * With owner=UID, the response has "ChangesOwner" if project_mark_owner() has marked the files. */
 http_handler volume_on_import;
 
 /** volume_on_check_project() - respond with the files with data that the archive in the body would change, if it

@@ -29,12 +29,22 @@
 #define WRITEBACK_BYTES  (64u << 20)         /* received between two early syncs */
 #define SYNC_DEADLINE_MS (30u * 60u * 1000u)
 
+/* What the request asks for once the files are extracted. */
+struct adjustments {
+    int64_t strip;          /* the number of leading directories to remove */
+    int64_t owner;          /* for project_mark_owner(); -1: none */
+    struct sw_strs targets; /* for project_find_leading_target() */
+};
+
 struct import_job {
     struct http_request *req;
     const struct agent_api *a;
     bool force, replace;
     bool is_ambiguous; /* see project_is_ambiguous() */
-    const char *name;  /* borrowed from @req */
+    bool lacks_root;   /* the archive has no entry "./" */
+    bool changes_owner;
+    struct adjustments adjust;
+    const char *name; /* borrowed from @req */
     const char *
         supersede; /* the stack whose unused import is to be replaced, or NULL; likewise borrowed */
     struct volume_stage_events events; /* all NULL for an import */
@@ -54,6 +64,7 @@ static void import_free(struct import_job *x)
     sw_work_abandon(x->writeback);
     volume_staging_free(x->staging);
     sw_close_ptr(&x->dir);
+    sw_strs_fini(&x->adjust.targets);
     sw_free(x);
 }
 
@@ -198,8 +209,10 @@ void volume_reply_when_synced(struct http_request *req, const struct agent_api *
 }
 
 /* Return: the body of the response; NULL for none. */
-static json_t *warnings_of(const struct import_job *x)
+static json_t *response_of(const struct import_job *x)
 {
+    if (x->changes_owner)
+        return json_pack("{s:b}", "ChangesOwner", true);
     if (!x->is_ambiguous)
         return NULL;
     return json_pack("{s:[s]}", "Warnings",
@@ -215,8 +228,8 @@ static void on_files_replaced(void *arg, const struct sw_err *failed)
 
     if (failed != NULL)
         http_reply_err(x->req, failed);
-    else if (x->is_ambiguous)
-        http_reply_json(x->req, 200, warnings_of(x));
+    else if (x->is_ambiguous || x->changes_owner)
+        http_reply_json(x->req, 200, response_of(x));
     else
         http_reply_empty(x->req, 204);
     import_free(x);
@@ -250,17 +263,29 @@ static int remove_superseded(const struct import_job *x, struct sw_err *err)
 struct extracted {
     int dir;
     int (*prepare)(int dir); /* or NULL */
-    bool warns, is_ambiguous;
+    bool warns;
+    struct adjustments adjust;
+
+    /* The result. */
+    bool is_ambiguous, changes_owner;
+    char *leading; /* of project_find_leading_target() */
 };
 
 static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
 {
     struct import_job *x = arg;
+    const struct extracted *e = data;
     const struct volume *by_copy = volume_replaced_by_copy(x->a->volumes, x->name);
     struct sw_err err;
 
     x->sync = NULL;
-    x->is_ambiguous = failed == NULL && ((const struct extracted *)data)->is_ambiguous;
+    if (failed == NULL && e->leading != NULL) {
+        http_reply_json(x->req, 200, json_pack("{s:s}", "LeadingDirectory", e->leading));
+        import_free(x);
+        return;
+    }
+    x->is_ambiguous = failed == NULL && e->is_ambiguous;
+    x->changes_owner = failed == NULL && e->changes_owner;
     if (failed == NULL && x->events.staged == NULL && by_copy != NULL) {
         commit_by_copy(x, by_copy);
         return;
@@ -278,32 +303,53 @@ static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
     }
     if (x->force)
         (void)volume_each_user(x->a, x->name, kill_user, NULL, &err);
-    volume_reply_when_synced(x->req, x->a, warnings_of(x));
+    volume_reply_when_synced(x->req, x->a, response_of(x));
     import_free(x);
 }
 
 /* One syncfs(2) is far cheaper than an fsync(2) of every file. */
 static int sync_files(void *data, struct sw_err *err)
 {
-    struct extracted *e = data;
-    const int r = e->prepare != NULL ? e->prepare(e->dir) : 0;
+    const struct extracted *e = data;
 
+    return syncfs(e->dir) < 0 ? sw_err_errno(err, errno, "write the files to the disk") : 0;
+}
+
+static int finish_files(void *data, struct sw_err *err)
+{
+    struct extracted *e = data;
+    int r;
+
+    if (project_strip_components(e->dir, (unsigned)e->adjust.strip, err) < 0)
+        return err->code;
+    if (e->adjust.targets.n > 0)
+        e->leading = project_find_leading_target(e->dir, &e->adjust.targets);
+    if (e->leading != NULL)
+        return 0;
+    r = e->prepare != NULL ? e->prepare(e->dir) : 0;
+    if (r == 0 && e->adjust.owner >= 0)
+        r = project_mark_owner(e->dir, (uint32_t)e->adjust.owner);
     if (r < 0)
         return sw_err_errno(err, -r, "prepare the files");
+    e->changes_owner = r == PROJECT_MARKED;
     e->is_ambiguous = e->warns && project_is_ambiguous(e->dir);
-    return syncfs(e->dir) < 0 ? sw_err_errno(err, errno, "write the files to the disk") : 0;
+    return sync_files(e, err);
 }
 
 static void extracted_free(void *data)
 {
-    sw_close_ptr(&((struct extracted *)data)->dir);
-    sw_free(data);
+    struct extracted *e = data;
+
+    sw_close_ptr(&e->dir);
+    sw_strs_fini(&e->adjust.targets);
+    sw_free(e->leading);
+    sw_free(e);
 }
 
 static int start_sync(struct import_job *x, struct sw_err *err)
 {
     struct extracted *e = sw_malloc(sizeof(*e));
-    const struct sw_work_ops job = { .work = sync_files,
+    const struct sw_work_ops job = { .work = finish_files,
                                      .done = on_files_synced,
                                      .free = extracted_free,
                                      .data = e,
@@ -311,8 +357,14 @@ static int start_sync(struct import_job *x, struct sw_err *err)
                                      .deadline_ms = SYNC_DEADLINE_MS,
                                      .what = "write the files to the disk" };
 
-    *e = (struct extracted){ sw_steal_fd(&x->dir), x->events.prepare,
-                             http_query_bool(x->req, "warnings", false), false };
+    /* An archive with "./", such as an export, says itself which directory is the volume. */
+    if (!x->lacks_root)
+        sw_strs_fini(&x->adjust.targets);
+    *e = (struct extracted){ .dir = sw_steal_fd(&x->dir),
+                             .prepare = x->events.prepare,
+                             .warns = http_query_bool(x->req, "warnings", false),
+                             .adjust = x->adjust };
+    x->adjust.targets = (struct sw_strs){ 0 };
     if (sw_work_start(&x->sync, x->a->loop, &job, err) == 0)
         return 0;
     extracted_free(e);
@@ -354,6 +406,11 @@ static void on_extracted(void *arg, const struct sw_err *failed)
     http_on_body(x->req, NULL, NULL); /* the request outlives @x, and its body may not have ended */
     if (failed != NULL || start_sync(x, &err) < 0)
         import_fail(x, failed != NULL ? failed : &err);
+}
+
+static void on_lacks_root(void *arg)
+{
+    ((struct import_job *)arg)->lacks_root = true;
 }
 
 static void on_drained(void *arg)
@@ -416,9 +473,32 @@ static int check_node(const struct import_job *x, struct sw_err *err)
                       wanted, x->a->hostname);
 }
 
+static int read_adjustments(struct import_job *x, struct sw_err *err)
+{
+    const char *text = http_query(x->req, "targets");
+    json_auto_t *targets = json_loads(text != NULL ? text : "[]", 0, NULL);
+    struct adjustments *a = &x->adjust;
+
+    if (http_query_int(x->req, "strip", 0, &a->strip, err) < 0 ||
+        http_query_int(x->req, "owner", -1, &a->owner, err) < 0)
+        return err->code;
+    if (a->strip < 0 || a->strip > PROJECT_STRIP_MAX)
+        return sw_err_set(err, SW_E_INVALID, "at most %u leading directories can be stripped",
+                          PROJECT_STRIP_MAX);
+    if (a->owner < -1 || a->owner >= UINT32_MAX)
+        return sw_err_set(err, SW_E_INVALID, "owner must be a UID");
+    for (size_t i = 0; json_is_string(json_array_get(targets, i)); i++)
+        sw_strs_add(&a->targets, json_string_value(json_array_get(targets, i)));
+    return json_is_array(targets) && a->targets.n == json_array_size(targets)
+               ? 0
+               : sw_err_set(err, SW_E_INVALID, "targets must be a JSON array of strings");
+}
+
 static int start(struct import_job *x, struct sw_err *err)
 {
-    const struct copy_events events = { .drained = on_drained, .done = on_extracted, .arg = x };
+    const struct copy_events events = {
+        .drained = on_drained, .done = on_extracted, .arg = x, .lacks_root = on_lacks_root
+    };
     struct copy_options o = { .loop = x->a->loop,
                               .unpackers = image_unpackers(x->a->images),
                               .in = true,
@@ -427,7 +507,8 @@ static int start(struct import_job *x, struct sw_err *err)
 
     if (http_body_length(x->req) == 0)
         return sw_err_set(err, SW_E_INVALID, "the request has no archive");
-    if (check_node(x, err) < 0 || check_volume(x, err) < 0 || new_staging(x, err) < 0)
+    if (read_adjustments(x, err) < 0 || check_node(x, err) < 0 || check_volume(x, err) < 0 ||
+        new_staging(x, err) < 0)
         return err->code;
     o.volume = volume_staging_path(x->staging);
     o.name = x->events.staged != NULL ? http_query(x->req, "path") : NULL;

@@ -94,6 +94,8 @@ int project_job_run(void *arg, struct sw_err *err)
     }
     r = project_update(&job->update, err);
     job->needs_archive = r == PROJECT_NEEDS_ARCHIVE;
+    if (r == 0)
+        r = project_take_over_import(&job->update, err);
     return r < 0 ? r : 0;
 }
 

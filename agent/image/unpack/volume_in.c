@@ -43,7 +43,8 @@ struct directory {
 struct reader {
     const struct job_limits *limits;
     const char *only; /* see job_volume_in() */
-    bool found;       /* an entry was in @only */
+    bool has_root_entry;
+    bool found; /* an entry was in @only */
     struct input *in;
     struct archive *tar; /* belongs to @in */
     int root;
@@ -331,6 +332,7 @@ static int extract(struct reader *x)
         return job_fail("%.300s: the path is outside of the volume, or too long", name);
     if (!is_wanted(x))
         return 0;
+    x->has_root_entry |= x->path[0] == '\0';
     if (x->path[0] == '\0')
         memcpy(x->path, ".", 2);
     if (archive_entry_hardlink(x->entry) != NULL)
@@ -408,6 +410,8 @@ int job_volume_in(const struct job_limits *limits, const char *only)
     x.in = input_open(limits, INPUT_WHOLE);
     x.tar = x.in != NULL ? input_tar(x.in) : NULL;
     if (x.tar == NULL || extract_all(&x) != 0 || finish_directories(&x) != 0)
+        return 1;
+    if (!x.has_root_entry && frame_write(1, FRAME_IMPLIED, ".", 1) < 0)
         return 1;
     return job_done(&x.totals);
 }

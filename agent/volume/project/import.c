@@ -12,12 +12,10 @@
 #include "agent/volume/project/priv.h"
 #include "common/base/alloc.h"
 
-#define COLLECTED SW_PROJECT_RECORDS ".import"
-
 static int add_name(void *names, int dir, const char *name)
 {
     (void)dir;
-    if (strcmp(name, "lost+found") != 0)
+    if (strcmp(name, "lost+found") != 0 && strcmp(name, PROJECT_OWNER_MARK) != 0)
         sw_strs_add(names, name);
     return 0;
 }
@@ -40,13 +38,13 @@ bool project_is_ambiguous(int root)
 
 static int collect(int root, const struct sw_strs *names)
 {
-    SW_CLEANUP(sw_close_ptr) int to = project_make_dir(root, COLLECTED);
+    SW_CLEANUP(sw_close_ptr) int to = project_make_dir(root, PROJECT_COLLECTED);
     const int r = to < 0 ? to : copy_tree_attributes(root, to);
 
     if (r < 0)
         return r;
     for (size_t i = 0; i < names->n; i++) {
-        if (strcmp(names->v[i], COLLECTED) != 0 &&
+        if (strcmp(names->v[i], PROJECT_COLLECTED) != 0 &&
             renameat2(root, names->v[i], to, names->v[i], RENAME_NOREPLACE) < 0)
             return -errno;
     }
@@ -55,7 +53,7 @@ static int collect(int root, const struct sw_strs *names)
 
 int project_mark_as_content(int root)
 {
-    return mkdirat(root, COLLECTED, 0700) < 0 ? -errno : 0;
+    return mkdirat(root, PROJECT_COLLECTED, 0700) < 0 ? -errno : 0;
 }
 
 char *project_import_source(int root, bool is_file)
@@ -71,7 +69,7 @@ int project_import(int root, bool is_file)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     int r = copy_tree_each(root, add_name, &names);
-    const char *from = COLLECTED;
+    const char *from = PROJECT_COLLECTED;
 
     if (r < 0 || has_project_layout(&names))
         return r;

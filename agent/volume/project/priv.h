@@ -14,6 +14,10 @@
 #define PROJECT_MANIFEST  "manifest"                 /* in the records */
 #define PROJECT_PREVIOUS  "previous-" /* begins the names of directories in the records */
 
+/* Beside the files of an import, until its first task. */
+#define PROJECT_COLLECTED  SW_PROJECT_RECORDS ".import" /* see import.c */
+#define PROJECT_OWNER_MARK SW_PROJECT_RECORDS ".owner"  /* see owner.c */
+
 /* The version of files that were copied from another stack. That of an archive is 0 or odd. */
 #define PROJECT_COPIED 2
 

@@ -62,6 +62,22 @@ Swarm__V1__MountContent project_compare(const char *volume, size_t *entries);
 /** project_mark_as_content() - the new, empty volume @root is to get the content of a mounted directory, which may consist of
  * an entry named SW_PROJECT_ROOT. An export with records is still recognized. Return: 0; -errno. */
 [[nodiscard]] int project_mark_as_content(int root);
+/** project_find_leading_target() - if all files in @root are in one directory whose path is the end of one of the absolute
+ * @targets, such as "mysql" or "var/lib/mysql" for /var/lib/mysql. Return: that path, for sw_free(); otherwise NULL. */
+char *project_find_leading_target(int root, const struct sw_strs *targets);
+constexpr unsigned PROJECT_STRIP_MAX = 32;
+/** project_strip_components() - remove @n leading directories from all paths in the staged directory @root, which gets the
+ * attributes of the last one. Return: 0; SW_E_INVALID if a file would be lost; -errno. */
+[[nodiscard]] int project_strip_components(int root, unsigned n, struct sw_err *err);
+
+constexpr int PROJECT_MARKED = 1;
+/** project_mark_owner() - if all files in the staged directory @root belong to @uid, mark them for
+ * project_take_over_import(). Return: PROJECT_MARKED; 0 if they do not, or are an export; -errno. */
+[[nodiscard]] int project_mark_owner(int root, uint32_t uid);
+/** project_take_over_import() - after project_update(), give marked files to the container's user, unless it is root or
+ * only reads them. That happens once. Return: 0; -errno. */
+[[nodiscard]] int project_take_over_import(const struct project_update *u, struct sw_err *err);
+
 /** project_is_ambiguous() - whether @root has no records, and yet counts as a project's volume because of its directory
  * SW_PROJECT_ROOT. That is right for a backup by an archive command, but may also be the content of a mount. It blocks. */
 bool project_is_ambiguous(int root);

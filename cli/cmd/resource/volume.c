@@ -124,6 +124,7 @@ static const struct option import_options[] = {
       NULL, NULL, false },
     OPTION_STRING("input", 'i', "Read from a file, instead of STDIN"),
     OPTION_BOOL("replace", 0, "Accept a volume that has files, and discard them"),
+    OPTION_INT("strip-components", 0, "Remove this many leading directories from the archive"),
     OPTION_BOOL("use", 0, "Continue with the imported data, although another node has data"),
     OPTION_END,
 };

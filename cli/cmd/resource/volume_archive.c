@@ -8,7 +8,10 @@
 #include "cli/cmd/output_file.h"
 #include "cli/cmd/resource/volume_cluster.h"
 #include "cli/cmd/resource/volume_copy.h"
+#include "cli/render/escape.h"
+#include "cli/render/gojson.h"
 #include "common/base/fd.h"
+#include "common/base/path.h"
 
 /* ---- the volume's node ----------------------------------------------------------------------- */
 
@@ -173,6 +176,67 @@ int volume_open_archive(const char *file, int *fd, struct sw_err *err)
     return *fd < 0 ? sw_err_errno(err, errno, "open %s", is_stdin ? "standard input" : file) : 0;
 }
 
+void volume_add_targets(json_t *targets, const json_t *spec, const char *name)
+{
+    const json_t *mount;
+    size_t i;
+
+    json_array_foreach(js_get(spec, "TaskTemplate.ContainerSpec.Mounts"), i, mount)
+    {
+        if (js_is(mount, "Source", name) && !js_array_has(targets, js_str(mount, "Target")))
+            js_append_str(targets, js_str(mount, "Target"));
+    }
+}
+
+void volume_query_targets(struct sw_buf *url, json_t *targets, const char *name)
+{
+    SW_CLEANUP(sw_free_ptr) char *in_docker = cli_printf("/var/lib/docker/volumes/%s/_data", name);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    js_append_str(targets, in_docker);
+    gojson_compact(&text, targets, false);
+    url_query(url, "targets", sw_buf_str(&text));
+}
+
+char *volume_explain_leading(const json_t *response, const char *prefix)
+{
+    const char *dir = js_str(response, "LeadingDirectory");
+    unsigned n = 1;
+
+    if (*dir == '\0')
+        return nullptr;
+    for (const char *p = dir; *p != '\0'; p++)
+        n += *p == '/';
+    return cli_printf("the archive has only the directory %1$s, so the files would be in %1$s "
+                      "inside the volume; nothing was imported\n"
+                      "  To import the content of that directory, add --strip-components %2$s%3$u\n"
+                      "  To import the directory itself, add --strip-components %2$s0",
+                      dir, prefix, n);
+}
+
+/* @found: of locate(). Only a manager knows where services mount the volume. */
+static int query_layout(struct cli *cli, const struct args *args, const json_t *found,
+                        struct sw_buf *url, struct sw_err *err)
+{
+    const char *name = sw_path_base(args->pos.v[0]);
+    json_auto_t *targets = json_array();
+    json_auto_t *services = nullptr;
+
+    if (args_set(args, "strip-components")) {
+        SW_CLEANUP(sw_free_ptr)
+        char *n = cli_printf("%lld", (long long)args_int(args, "strip-components"));
+
+        url_query(url, "strip", n);
+        return 0;
+    }
+    if (found != nullptr && cli_get(cli, "/services", &services, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < json_array_size(services); i++)
+        volume_add_targets(targets, js_get(json_array_get(services, i), "Spec"), name);
+    volume_query_targets(url, targets, name);
+    return 0;
+}
+
 int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
@@ -180,6 +244,7 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
     json_auto_t *found = NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf response = SW_BUF_INIT;
     json_auto_t *result = NULL;
+    SW_CLEANUP(sw_free_ptr) char *refusal = NULL;
     struct source source = { .response = &response };
     struct client_stream s = { .method = "POST",
                                .upload_fd = -1,
@@ -196,6 +261,8 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
         locate(cli, args->pos.v[0], args, &url, &found, err) < 0)
         return err->code;
     sw_buf_puts(&url, "/import");
+    if (query_layout(cli, args, found, &url, err) < 0)
+        return err->code;
     cmd_query_flag(&url, "replace", args, "replace");
     cmd_query_flag(&url, "force", args, "force");
     if (js_bool(found, "Use"))
@@ -210,6 +277,11 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
     if (cli_stream(cli, &s, err) < 0)
         return source.error != 0 ? sw_err_errno(err, source.error, "read the archive") : err->code;
     result = json_loads(sw_buf_str(&response), 0, NULL);
+    refusal = volume_explain_leading(result, "");
+    if (refusal != NULL) {
+        escape_printf(stderr, "%s\n", refusal);
+        return 1;
+    }
     cmd_warnings(result);
     if (args_bool(args, "use"))
         return volume_use_imported(cli, args, found, err);

@@ -12,6 +12,14 @@
 [[nodiscard]] int volume_export_run(struct cli *cli, const struct args *args, struct sw_err *err);
 /** volume_import_run() - "volume import". */
 [[nodiscard]] int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *err);
+/** volume_add_targets() - add the paths at which the service @spec mounts the volume @name to the array @targets. */
+void volume_add_targets(json_t *targets, const json_t *spec, const char *name);
+/** volume_query_targets() - let the import at @url refuse an archive that has only one of @targets, or only Docker's
+ * directory of the volume @name, which is added to them. */
+void volume_query_targets(struct sw_buf *url, json_t *targets, const char *name);
+/** volume_explain_leading() - that refusal, if the import's @response has it. @prefix: precedes the number in
+ * --strip-components. Return: release with sw_free(); NULL if the archive was imported. */
+char *volume_explain_leading(const json_t *response, const char *prefix);
 /** volume_open_archive() - open @file for an import; "" and "-" are standard input, unless that is a terminal.
  * @fd: returned. Return: 0; SW_E_INVALID; -errno. */
 [[nodiscard]] int volume_open_archive(const char *file, int *fd, struct sw_err *err);

@@ -32,8 +32,10 @@ constexpr int64_t SECOND_LOGIN_BYTES = 32 << 20; /* for less, it would take long
 
 #ifdef __linux__
 #define TAR_OPTIONS " --sparse --xattrs"
+#elifdef __APPLE__
+#define TAR_OPTIONS " --no-mac-metadata" /* or it adds "._" files; bsdtar finds holes by itself */
 #else
-#define TAR_OPTIONS "" /* bsdtar finds holes by itself */
+#define TAR_OPTIONS ""
 #endif
 
 /* ---- the source ------------------------------------------------------------------------------ */
@@ -48,6 +50,7 @@ struct reader {
     struct progress progress;
     uint64_t sent;
     int64_t shown_ms;
+    struct sw_buf response;
 };
 
 static void reader_fini(struct reader *s)
@@ -56,6 +59,7 @@ static void reader_fini(struct reader *s)
     copy_plan_fini(&s->names);
     sw_close_ptr(&s->fd);
     progress_fini(&s->progress);
+    sw_buf_fini(&s->response);
 }
 
 static enum pack_skip is_skipped(void *im, const char *below)
@@ -130,6 +134,12 @@ static ssize_t on_upload(void *arg, char *out, size_t room)
     if (sw_mono_ms() - s->shown_ms >= (s->progress.terminal ? REDRAW_MS : LINE_MS))
         show(s, "sent", (long)s->im->bytes);
     return n;
+}
+
+static int on_response(void *arg, const char *data, size_t n, struct sw_err *)
+{
+    sw_buf_add(&((struct reader *)arg)->response, data, n);
+    return 0;
 }
 
 /* "sudo swarm" would have neither the user's context nor the keys for SSH. */
@@ -326,6 +336,49 @@ static void add_labels(const struct deploy_plan *p, const char *name, struct sw_
     url_query(url, "labels", sw_buf_str(&text));
 }
 
+/* Appends what the node is to check and change in the extracted files. */
+static void add_adjustments(const struct deploy_plan *p, const struct deploy_import *im,
+                            struct sw_buf *url)
+{
+    SW_CLEANUP(sw_free_ptr) char *owner = cli_printf("%u", (unsigned)p->source->project.uid);
+    json_auto_t *targets = json_array();
+
+    if (im->path != nullptr)
+        url_query(url, "owner", owner);
+    if (im->strip != nullptr)
+        url_query(url, "strip", im->strip);
+    if (im->is_tree || im->strip != nullptr)
+        return;
+    for (size_t i = 0; i < json_array_size(p->services); i++)
+        volume_add_targets(targets, json_array_get(p->services, i), im->name);
+    if (im->path != nullptr) /* as after "tar cf x.tar data" in the project */
+        js_append_str(targets, im->path);
+    volume_query_targets(url, targets, im->name);
+}
+
+/* Return: as imports_run(). */
+static int report(const struct deploy_plan *p, struct reader *s)
+{
+    json_auto_t *response = json_loads(sw_buf_str(&s->response), 0, nullptr);
+    SW_CLEANUP(sw_free_ptr)
+    char *name =
+        project_shell_word(s->im->path != nullptr ? stack_shown_path(s->im->path) : s->im->shown);
+    SW_CLEANUP(sw_free_ptr) char *prefix = cli_printf("%s=", name);
+    SW_CLEANUP(sw_free_ptr) char *refusal = volume_explain_leading(response, prefix);
+
+    if (refusal != nullptr) {
+        deploy_refuse(p->command, "--import %s: %s", s->im->shown, refusal);
+        return deploy_print_refusals(p->command);
+    }
+    show(s, "imported", 0);
+    if (js_bool(response, "ChangesOwner"))
+        escape_print_line(stdout,
+                          "%s: all files belong to the project's owner (UID %u), so they get the "
+                          "container's user unless that is root",
+                          s->im->shown, (unsigned)p->source->project.uid);
+    return 0;
+}
+
 /* Tries a manager of the context's list, or else the node's label. A worker's own address is not tried, because it
  * may be private, and the worker chooses it.
  * @self_id: the ID of the manager in use. Return: as failover_try_node(). */
@@ -366,6 +419,7 @@ static int fill(const struct deploy_plan *p, struct deploy_import *im, const jso
     struct client_stream request = { .method = "POST",
                                      .upload_fd = -1,
                                      .on_upload = on_upload,
+                                     .on_data = on_response,
                                      .content_type = "application/x-tar",
                                      .arg = &s };
 
@@ -396,6 +450,7 @@ static int fill(const struct deploy_plan *p, struct deploy_import *im, const jso
     if (js_bool(place, "HasImport"))
         url_query(&url, "supersede", c->stack);
     add_labels(p, im->name, &url);
+    add_adjustments(p, im, &url);
     if (s.pack == NULL && im->path != NULL &&
         (import_is_directory(im->path) || access(im->path, F_OK) < 0))
         url_query(&url, "content", "1");
@@ -416,9 +471,10 @@ static int fill(const struct deploy_plan *p, struct deploy_import *im, const jso
         refuse_source(c, im, &s.why);
         return deploy_print_refusals(c);
     }
+    if (report(p, &s) != 0)
+        return 1;
     im->filled = cli_strdup(ref);
     im->supersedes = js_bool(place, "HasImport");
-    show(&s, "imported", 0);
     /* Without the node's report, the first task could start elsewhere with an empty volume. */
     if ((js_bool(found, "Use") ? volume_use_imported(c->cli, c->args, found, err)
                                : volume_await_report(c->cli, found, err)) < 0 ||

@@ -13,6 +13,7 @@ struct deploy_import {
     char *source;     /* a path, or "-" */
     bool is_tree;     /* the source is not an archive */
     struct strv skip; /* below the source */
+    char *strip;      /* the number in --strip-components; or NULL */
 
     /* Of imports_check(). */
     int64_t bytes;

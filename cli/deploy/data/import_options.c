@@ -57,6 +57,7 @@ static void import_fini(struct deploy_import *im)
     sw_free(im->path);
     sw_free(im->source);
     strv_fini(&im->skip);
+    sw_free(im->strip);
     sw_free(im->filled);
     sw_free(im->state);
 }
@@ -75,6 +76,33 @@ bool imports_have(const struct deploy_imports *all, const char *name)
             return true;
     }
     return false;
+}
+
+static void read_strip(const struct deploy_source *s, const char *given, struct deploy_imports *all)
+{
+    const char *equals = strrchr(given, '=');
+    const char *number = equals != nullptr ? equals + 1 : "";
+    SW_CLEANUP(sw_free_ptr)
+    char *name = cli_strndup(given, equals != nullptr ? (size_t)(equals - given) : 0);
+    SW_CLEANUP(sw_free_ptr) char *path = inputs_path(s->dir, name);
+
+    if (*name == '\0' || *number == '\0' || number[strspn(number, "0123456789")] != '\0') {
+        deploy_refuse(s->command,
+                      "--strip-components \"%s\": expected VOLUME=NUMBER or PATH=NUMBER", given);
+        return;
+    }
+    for (size_t i = 0; i < all->n; i++) {
+        struct deploy_import *im = &all->v[i];
+
+        if (!im->is_tree &&
+            (im->path != nullptr ? strcmp(im->path, path) : strcmp(im->shown, name)) == 0) {
+            sw_free(im->strip);
+            im->strip = cli_strdup(number);
+            return;
+        }
+    }
+    deploy_refuse(s->command, "--strip-components \"%s\": no --import has an archive for %s", given,
+                  name);
 }
 
 void imports_read(const struct deploy_source *s, struct project_plan *plan,
@@ -102,6 +130,9 @@ void imports_read(const struct deploy_source *s, struct project_plan *plan,
         sw_array_grow(out->v, out->n, 1);
         out->v[out->n++] = im;
     }
+    given = args_list(s->command->args, "strip-components");
+    for (size_t i = 0; i < given->n; i++)
+        read_strip(s, given->v[i], out);
 }
 
 static void skip(struct deploy_import *im, const char *path)
