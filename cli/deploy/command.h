@@ -10,9 +10,11 @@ struct deploy_mode {
     bool is_project;         /* the files are a Compose project, and the leader is told so */
     bool prunes;             /* services that have left the files are removed without --prune */
     bool prints_differences; /* before they are applied, in place of a line for each service */
-    bool reuses_images;      /* a build whose inputs have not changed is skipped */
-    bool refuses_conflicts;  /* or else it warns of changes that cannot be applied */
-    bool speaks_as_docker;   /* the messages are those of Docker's client */
+    bool
+        omits_unchanged; /* outside a dry run, it prints only what changes, what is slow, and the result */
+    bool reuses_images;     /* a build whose inputs have not changed is skipped */
+    bool refuses_conflicts; /* or else it warns of changes that cannot be applied */
+    bool speaks_as_docker;  /* the messages are those of Docker's client */
 };
 
 /* Where the objects are in the files. The members are borrowed from the source, and NULL before it is read. */

@@ -16,12 +16,14 @@
 #include "cli/deploy/read/project.h"
 #include "cli/deploy/submit/submit.h"
 #include "cli/deploy/watch/notices.h"
+#include "cli/deploy/watch/survival.h"
 #include "cli/render/escape.h"
 #include "common/base/macro.h"
 
 static constexpr struct deploy_mode PROJECT = { .is_project = true,
                                                 .prunes = true,
                                                 .prints_differences = true,
+                                                .omits_unchanged = true,
                                                 .reuses_images = true,
                                                 .refuses_conflicts = true };
 static constexpr struct deploy_mode STACK = { .reuses_images = true, .refuses_conflicts = true };
@@ -88,7 +90,8 @@ static int ask_leader(const struct deploy_request *r, struct deploy_preview *out
     return r->plan->cluster->uses_leader ? preview_read(r, out, err) : 0;
 }
 
-static int watch(const struct deploy_cluster *cluster, const struct deploy_submitted *submitted)
+static int watch(const struct deploy_cluster *cluster, const struct deploy_submitted *submitted,
+                 const json_t *former_survival)
 {
     const struct deploy_command *c = cluster->command;
     const bool has_verdict = verdict_is_requested(c->args);
@@ -99,6 +102,8 @@ static int watch(const struct deploy_cluster *cluster, const struct deploy_submi
                                    .request = STACK_DEPLOY,
                                    .waits = as_in_docker || has_verdict,
                                    .is_quiet = args_bool(c->args, "quiet"),
+                                   .shows_only_slow = c->mode->omits_unchanged,
+                                   .former_survival = former_survival,
                                    .shows_survival = c->mode->is_project && has_verdict &&
                                                      !args_bool(c->args, "quiet"),
                                    .timeout_ns = as_in_docker ? 0 : verdict_timeout_ns(c->args) };
@@ -110,12 +115,15 @@ static int submit_and_watch(const struct deploy_request *r, const struct deploy_
                             const struct deploy_origin *origin, struct deploy_submitted *out,
                             struct sw_err *err)
 {
+    json_auto_t *survival = nullptr;
     int result;
 
     if (!r->plan->cluster->uses_leader)
         return submit_each_object(r->plan, r->images, err);
+    if (r->plan->command->mode->is_project)
+        survival = survival_read(r->plan->cluster);
     result = submit_to_leader(r, preview, origin, out, err);
-    return result != 0 ? result : watch(r->plan->cluster, out);
+    return result != 0 ? result : watch(r->plan->cluster, out, survival);
 }
 
 /* ---- "swarm deploy" -------------------------------------------------------------------------- */
@@ -217,6 +225,7 @@ int deploy_project(struct cli *cli, const struct args *typed, struct sw_err *err
                                 .is_preview = args_bool(typed, "dry-run"),
                                 .may_use_leader = true,
                                 .refusals = &refusals };
+    int result;
 
     if (deploy_options_complete(typed, nullptr, &args, err) < 0 ||
         check_resolve_option(&args, err) < 0 || project_name_find(cli, &args, &name, err) < 0)
@@ -228,9 +237,13 @@ int deploy_project(struct cli *cli, const struct args *typed, struct sw_err *err
         return deploy_print_refusals(&c);
     if (deploy_options_complete(typed, &recalled.options, &args, err) < 0)
         return err->code;
-    if (source_read_project(&c, &name, &recalled, &source, err) < 0)
-        return stop_if_refused(&c, err->code);
-    return run_project(&source, &cluster, err);
+    result = source_read_project(&c, &name, &recalled, &source, err) < 0
+                 ? stop_if_refused(&c, err->code)
+                 : run_project(&source, &cluster, err);
+    /* They may be the cause of a failure. A dry run has begun with them. */
+    if (result != 0 && !c.is_preview)
+        project_print_remembered(&recalled.options);
+    return result;
 }
 
 /* ---- "stack deploy" and "stack diff", also as "docker" --------------------------------------- */

@@ -24,7 +24,8 @@ struct diff {
     json_t *cluster;   /* for compare_service() */
     json_t *renewed;   /* section -> the set of the secrets or configs that get new content */
     json_t *restarted; /* the set of the services whose tasks are replaced */
-    bool is_applied;   /* the images are built, and a deploy follows that prints the warnings */
+    bool is_applied;   /* the images are built, and a deploy follows that prints the warnings;
+                        * what stays as it is gets no line */
     bool uncertain;    /* the deploy may do more than is listed */
 };
 
@@ -146,7 +147,7 @@ static int diff_file(struct diff *x, size_t kind, const json_t *spec, struct sw_
     if (content == STACK_CONTENT_CHANGED || json_array_size(changes) > 0)
         print_action(x, CHANGE, files[kind].kind, name);
     print_changes(changes);
-    if (stack_is_generated(spec))
+    if (stack_is_generated(spec) && !x->is_applied)
         print_generated(spec, stored, json_array_size(changes) > 0);
     if (content == STACK_CONTENT_CHANGED) {
         printf("        new content\n");
@@ -254,7 +255,7 @@ static int diff_service(struct diff *x, const json_t *spec, struct sw_err *err)
         print_action(x, RESTART, "service", name);
     else if (changed)
         print_action(x, CHANGE, "service", name);
-    else if (!stopped && p->cluster->is_swarmd && p->command->mode->is_project &&
+    else if (!x->is_applied && !stopped && p->cluster->is_swarmd && p->command->mode->is_project &&
              source_has_step(p->source, name))
         printf("run     service %s\n        others wait for it, so it runs in every deploy\n",
                name);
@@ -288,6 +289,14 @@ static const char *renewed_file_of(const struct diff *x, const json_t *service)
     return NULL;
 }
 
+static bool changes_profiles(const struct deploy_plan *p)
+{
+    const json_t *before = js_get(p->cluster->record, "Inputs.Profiles");
+    const json_t *after = js_get(p->inputs, "Profiles");
+
+    return json_array_size(before) + json_array_size(after) > 0 && !json_equal(before, after);
+}
+
 /* The services that are not in the files, whether of this stack or not. */
 static void diff_other_services(struct diff *x)
 {
@@ -306,7 +315,8 @@ static void diff_other_services(struct diff *x)
         } else if (file != NULL) {
             print_action(x, RESTART, "service", name);
             printf("        it gets the new content of %s\n", file);
-        } else if (in_stack) {
+        } else if (in_stack &&
+                   (!x->is_applied || !x->p->cluster->uses_leader || changes_profiles(x->p))) {
             printf("keep    service %s\n        it is not in %s; --prune removes it\n", name,
                    strv_has(&x->p->source->project.inactive, name) ? "a selected profile"
                                                                    : "the file");
@@ -392,10 +402,10 @@ int deploy_print_diff(const struct deploy_plan *p, const struct deploy_preview *
 
     if (r < 0)
         return r;
-    if (any)
+    if (any && !x.is_applied)
         printf("%u to create, %u to change, %u to restart, %u to remove.\n", x.count[CREATE],
                x.count[CHANGE], x.count[RESTART], x.count[REMOVE]);
-    else
+    else if (!any)
         printf("No %schanges.\n", x.uncertain ? "other " : "");
     return (any || x.uncertain) && args_bool(p->command->args, "exit-code") ? EXIT_CHANGES : 0;
 }

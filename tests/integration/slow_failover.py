@@ -148,7 +148,7 @@ def test_ci_job_of_the_manual_deploys_while_the_first_manager_is_down(lab, machi
         lab.leader((2, 3))
         output = laptop('cd /home/bob; SSH_KEY="$(cat /mnt/share/key)" HOME=/home/bob DOCKER_HOST=unix:///absent '
                         "setpriv --reuid bob --regid 65534 --clear-groups sh -e /mnt/share/job")
-    assert "Generating secret shop_key" in output and "using node2 instead" in output
+    assert "create  secret shop_key" in output and "using node2 instead" in output
     laptop("swarm stack rm shop")
 
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What users see of revisions: withdrawal, "swarm rollback", "stack history", and remembered options."""
 import json
+import re
 
 import pytest
 
@@ -72,6 +73,36 @@ def test_broken_release_is_withdrawn_as_a_whole(lab, tmp_path):
     assert [(r["Result"], r["Current"]) for r in history(lab, "broken")] == [("worked", True), ("withdrawn", False)]
 
 
+def test_deploy_prints_only_changes_and_the_result(lab, tmp_path):
+    def release(n, *options):
+        write(tmp_path, {"key": str(n), **compose(
+            top={"secrets": {"key": {"file": "key"}}, "volumes": {"data": {}}}, db=service(volumes=["data:/data"]),
+            migrate=service(["true"]), web=service(
+                secrets=["key"], depends_on={"migrate": {"condition": "service_completed_successfully"}}))})
+        lines = swarm(lab, "deploy", *options, "terse", cwd=tmp_path).output.splitlines()
+        assert lines[0] == "Stack terse, from compose.yaml"
+        return lines[1:]
+
+    *first, survival = release(1)
+    assert sorted(first) == [
+        "Stack terse runs revision 1.", "create  network terse_default", "create  secret terse_key",
+        "create  service terse_db", "create  service terse_migrate", "create  service terse_web"]
+    assert survival.startswith("Stack terse does not survive the loss of one machine")
+    assert "terse does not survive" in swarm(lab, "status", check=False).stdout
+    assert release(1) == ["No changes.", "Stack terse runs revision 1."]
+    preview = release(2, "--dry-run")
+    assert "run     service terse_migrate" in preview and preview[-1].startswith("0 to create, 1 to change")
+    assert [line for line in release(2) if not line.startswith(" ")] == [
+        "change  secret terse_key", "restart service terse_web", "Stack terse runs revision 2."]
+
+
+@pytest.mark.slow
+def test_deploy_names_only_the_service_that_is_slow(lab, tmp_path):
+    write(tmp_path, compose(fast=service(), slow=service(deploy={"update_config": {"monitor": "18s"}})))
+    assert re.findall(r"^waits_.*", swarm(lab, "deploy", "waits", cwd=tmp_path).stdout, re.M) == [
+        "waits_slow: 1 of 1 tasks running, verifying that they are stable", "waits_slow: 1 of 1 tasks running"]
+
+
 def test_failed_revision_stays_if_it_is_the_first_or_the_file_says_so(lab, tmp_path):
     pause = {"update_config": {"monitor": "1s", "failure_action": "pause"}}
     write(tmp_path, compose(web=service(CRASH, pause)))
@@ -96,7 +127,7 @@ def test_rollback_restores_files_secrets_and_services(lab, tmp_path):
 
     release(1, old=service())
     db = task_of(lab, "back_db")
-    assert "Removing service back_old\n" in release(2, new=service())
+    assert re.findall(".*back_old.*", release(2, new=service())) == ["remove  service back_old"]
     assert names(lab, "back") == ["back_db", "back_new", "back_web"]
     assert "create  service back_old\n" in swarm(lab, "rollback", "--dry-run", cwd=tmp_path).stdout
     assert len(history(lab, "back")) == 2
@@ -194,16 +225,18 @@ def test_stack_remembers_its_files_variables_and_profiles(lab, tmp_path):
     write(tmp_path / "a", files)
     write(tmp_path / "clone", {**files, "src/main.c": ""})
     deploy("-f", "compose.yaml", "--env-file", "staging.env", "--profile", "mail")
-    assert "deploy: --file compose.yaml --env-file staging.env --profile mail\n" in deploy()
+    assert "deploy: --file compose.yaml --env-file staging.env --profile mail\n" in deploy("--dry-run")
+    assert deploy() == "Stack staging, from staging.env, compose.yaml\nNo changes.\n"
     assert "No changes." in deploy(cwd=tmp_path / "clone/src")
     assert env_of(lab, "staging_web") == ["KEY=staging"] and names(lab, "staging") == ["staging_mail", "staging_web"]
-    assert "deploy: --file compose.yaml --profile mail\n" in deploy(env={"COMPOSE_ENV_FILES": "other.env"})
+    assert "Stack staging, from other.env, compose.yaml\n" in deploy(env={"COMPOSE_ENV_FILES": "other.env"})
     (tmp_path / "a/other.env").unlink()
     assert "deployed with --env-file other.env, which is missing" in deploy(status=1)
     assert env_of(lab, "staging_web") == ["KEY=other"]
     deploy("--forget", "env-file")
     assert env_of(lab, "staging_web") == ["KEY=production"] and names(lab, "staging") == ["staging_mail", "staging_web"]
     assert "keep    service staging_mail\n" in deploy("--forget", "profile")
+    assert "staging_mail" not in deploy() and "keep    service staging_mail\n" in deploy("--dry-run")
     assert names(lab, "staging") == ["staging_debug", "staging_mail", "staging_web"]
     deploy("--prune")
     wait_for("the removal", lambda: names(lab, "staging") == ["staging_debug", "staging_web"])
@@ -226,7 +259,7 @@ def test_remembered_upload_neither_removes_files_nor_replaces_data(lab, tmp_path
     write(tmp_path / "a", {"conf/key": "1"})
     deploy("--upload", "conf")
     write(tmp_path / "a", {"conf/key": "2"})
-    assert "earlier deploy: --upload conf\n" in deploy()
+    assert "earlier deploy" not in deploy()
     wait_content(lab, "uploads_web", "/conf/key", "2")
     git(tmp_path, "clone", "-q", "a", "clone")
     assert "were sent with --upload" in deploy(cwd=tmp_path / "clone", status=1)
@@ -237,7 +270,8 @@ def test_remembered_upload_neither_removes_files_nor_replaces_data(lab, tmp_path
                                         if not c.get("NoData")])
         write(tmp_path / "a", {"db": rows})
         assert "would undo what tasks have changed" in deploy(status=1)
-        assert "earlier deploy: --upload conf\n" in deploy("--upload", "db")
+        assert "earlier deploy: --upload conf\n" in deploy(status=1)
+        deploy("--upload", "db")
         wait_content(lab, "uploads_web", "/db", rows)
 
 

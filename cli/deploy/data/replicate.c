@@ -5,6 +5,7 @@
 
 #include "cli/client/poll.h"
 #include "cli/cmd/system/all_nodes.h"
+#include "cli/deploy/watch/survival.h"
 #include "cli/render/escape.h"
 #include "cli/render/progress.h"
 #include "cli/stackfile/compose.h"
@@ -277,7 +278,9 @@ int replicate_watch(const struct deploy_cluster *cluster, const struct stack_wat
         if (r == 0 || !js_is(json_array_get(js_get(result, "Survival.Causes"), 0), "Kind", "data"))
             break;
     }
-    if (js_get(result, "Survival") != NULL && (o->shows_survival || r != 0))
-        stack_print_survival(result);
+    if (js_get(result, "Survival") != NULL &&
+        (r != 0 ||
+         (o->shows_survival && survival_is_news(o->former_survival, js_get(result, "Survival")))))
+        survival_print(result);
     return r;
 }

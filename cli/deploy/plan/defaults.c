@@ -9,6 +9,7 @@
 #include "common/base/time.h"
 #include "common/rules/route.h"
 #include "common/rules/service/exclusive.h"
+#include "common/rules/service/placement.h"
 #include "common/rules/service/project_files.h"
 #include "common/rules/service/project_labels.h"
 #include "common/rules/settings/settings.h"
@@ -126,13 +127,27 @@ static void set_files_owner(const struct deploy_plan *p, json_t *spec)
     set_default_label(spec, SW_LABEL_FILES_OWNER, owner);
 }
 
+static bool changes_node_group(const struct deploy_plan *p)
+{
+    const json_t *spec;
+    size_t i;
+
+    json_array_foreach(p->services, i, spec)
+    {
+        if (strcmp(cmd_label(spec, SW_LABEL_NODE_GROUP),
+                   cmd_label(cluster_spec(p->cluster, spec), SW_LABEL_NODE_GROUP)) != 0)
+            return true;
+    }
+    return false;
+}
+
 static void group_nodes(struct deploy_plan *p)
 {
     SW_CLEANUP(strv_fini) struct strv apart = { 0 };
     const char *cause = compose_group_nodes(p->services, p->command->stack, &apart);
     SW_CLEANUP(sw_free_ptr) char *names = strv_join(&apart, ", ");
 
-    if (cause != NULL)
+    if (cause != NULL && (p->command->is_preview || changes_node_group(p)))
         strv_take(&p->notes,
                   cli_printf("The services run on one node, because %s mounts the Docker socket, "
                              "which shows only that node%s%s",

@@ -6,6 +6,7 @@
 #include "cli/deploy/build/graph.h"
 #include "cli/deploy/mounts/mounts.h"
 #include "cli/deploy/watch/notices.h"
+#include "cli/deploy/watch/survival.h"
 
 static bool has_driver_options(const json_t *spec)
 {
@@ -38,8 +39,10 @@ void prefetch_project(const struct deploy_source *source, const struct deploy_cl
 {
     client_prefetch(cluster->client, "/nodes");
     mounts_prefetch(source, cluster);
-    if (!source->command->is_preview)
+    if (!source->command->is_preview) {
         notices_prefetch(cluster);
+        survival_prefetch(cluster);
+    }
 }
 
 void prefetch_networks(const struct deploy_cluster *cluster)

@@ -206,7 +206,7 @@ static int load_tree(struct loading *l, struct deploy_source *s, struct yn **out
     return 0;
 }
 
-static void print_remembered(const struct strv *options)
+void project_print_remembered(const struct strv *options)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf line = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf unsent = SW_BUF_INIT;
@@ -276,7 +276,8 @@ int project_read(struct deploy_source *s, const struct project_name *name,
 
     *out = (struct compose){ 0 };
     if (load_tree(&l, s, &out->root, err) < 0) {
-        print_remembered(&recalled->options);
+        if (c->is_preview)
+            project_print_remembered(&recalled->options);
         return err->code;
     }
     s->dir = cli_strdup(l.project.dir); /* a remembered env file may name other Compose files */
@@ -289,7 +290,8 @@ int project_read(struct deploy_source *s, const struct project_name *name,
     l.project.variables = (struct strv){ 0 };
     read = strv_join(&files->read, ", ");
     escape_printf(stdout, "Stack %s, from %s\n", c->stack, read);
-    print_remembered(&recalled->options);
+    if (c->is_preview)
+        project_print_remembered(&recalled->options);
     if (project_find_private(s, files, out->root, err) < 0)
         return err->code;
     keep_executable(out->root, "configs");

@@ -29,4 +29,7 @@ void project_name_fini(struct project_name *n);
 [[nodiscard]] int project_find_private(struct deploy_source *s, const struct stack_files *files,
                                        const struct yn *root, struct sw_err *err);
 
+/** project_print_remembered() - name the @options of inputs_recall(). */
+void project_print_remembered(const struct strv *options);
+
 #endif

@@ -82,14 +82,14 @@ static void print_object(const struct deploy_plan *p, const json_t *object, cons
     char *difference =
         spec != NULL ? stack_generated_difference(spec, cluster_object(p->cluster, "secrets", name))
                      : NULL;
+    const bool is_listed = p->command->mode->prints_differences;
     const json_t *warning;
     size_t i;
 
-    if (js_is(object, "Action", "create"))
+    if (!is_listed && js_is(object, "Action", "create"))
         escape_print_line(stdout, "%s %s %s", spec != NULL ? "Generating" : "Creating", kind, name);
-    else if (js_is(object, "Action", "new-content") ||
-             (is_service && !p->command->mode->prints_differences &&
-              js_is(object, "Action", "update")))
+    else if (!is_listed && (js_is(object, "Action", "new-content") ||
+                            (is_service && js_is(object, "Action", "update"))))
         escape_print_line(stdout, "Updating %s %s (id: %s)", kind, name, js_str(object, "ID"));
     fflush(stdout);
     if (difference != NULL)

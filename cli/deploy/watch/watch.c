@@ -8,8 +8,8 @@
 #include "cli/cmd/verdict/task_report.h"
 #include "cli/cmd/verdict/verdict.h"
 #include "cli/deploy/command.h"
+#include "cli/deploy/watch/survival.h"
 #include "cli/render/escape.h"
-#include "cli/status/status.h"
 #include "common/base/array.h"
 #include "common/base/macro.h"
 
@@ -19,6 +19,9 @@
 #define FIRST_LINE_MS     1000  /* so that the last connection before the deadline gets the state */
 #define PATIENCE_MIN_NS   (600 * SW_NS_PER_S)
 #define PATIENCE_MAX_NS   (INT64_C(3650) * 86400 * SW_NS_PER_S)
+
+/* Longer than a normal start and the default time for which a new task is monitored. */
+static constexpr int64_t SLOW_NS = 10 * SW_NS_PER_S;
 
 struct sending {
     struct client *client;
@@ -63,13 +66,21 @@ int64_t stack_patience_ns(const struct args *args)
 
 /* ---- following ------------------------------------------------------------------------------- */
 
+struct service_line {
+    struct verdict_line line;
+    int64_t
+        silent_ns;   /* since when the service has been pending without a new line; 0: it is not */
+    bool is_visible; /* it has had a line */
+    bool is_hidden;  /* its last finding has had none */
+};
+
 struct watching {
     struct cli *cli;
     const struct stack_watch *o;
     int64_t deadline_ns;
     struct progress progress;
     json_t *findings; /* service -> its last line, with "Index" into @shown */
-    struct verdict_line *shown;
+    struct service_line *shown;
     json_t *last;       /* the last line about the stack; NULL before the first */
     bool has_answer;    /* on this connection */
     bool has_explained; /* the failure of the requested revision */
@@ -89,16 +100,59 @@ static bool is_over(const struct watching *w)
            !(is_in(w, "verifying") || is_in(w, "removing") || is_in(w, "withdrawing"));
 }
 
+/* A service gets a line once it has been pending for SLOW_NS. A terminal keeps that line current. Elsewhere
+ * there is at most one in each SLOW_NS, and one when the service is ready. */
+static bool is_due(const struct watching *w, struct service_line *l, bool is_ready)
+{
+    const int64_t now_ns = sw_mono_ns();
+
+    if (is_ready) {
+        l->silent_ns = 0;
+        return l->is_visible;
+    }
+    if (l->silent_ns == 0)
+        l->silent_ns = now_ns;
+    if (now_ns - l->silent_ns < SLOW_NS)
+        return l->is_visible && w->progress.terminal;
+    l->silent_ns = now_ns;
+    return true;
+}
+
+static void put_line(struct watching *w, const json_t *line)
+{
+    struct service_line *l = &w->shown[js_int(line, "Index")];
+    struct finding f;
+
+    l->is_visible = true;
+    l->is_hidden = false;
+    (void)finding_set(&f, js_is(line, "State", "ready") ? FINDING_READY : FINDING_PENDING, "%s",
+                      js_str(line, "Text"));
+    verdict_show(&w->progress, &l->line, js_str(line, "Service"), &f, sw_mono_ns());
+}
+
 static void show(struct watching *w, const json_t *line)
 {
-    struct finding f;
+    struct service_line *l = &w->shown[js_int(line, "Index")];
 
     if (!w->o->waits || js_is(line, "State", "failed") || js_is(line, "State", "removed"))
         return;
-    (void)finding_set(&f, js_is(line, "State", "ready") ? FINDING_READY : FINDING_PENDING, "%s",
-                      js_str(line, "Text"));
-    verdict_show(&w->progress, &w->shown[js_int(line, "Index")], js_str(line, "Service"), &f,
-                 sw_mono_ns());
+    if (!w->o->shows_only_slow || is_due(w, l, js_is(line, "State", "ready")))
+        put_line(w, line);
+    else
+        l->is_hidden = true;
+}
+
+/* For a result other than the usual one, which the services in @state may explain. */
+static void show_hidden(struct watching *w, const char *state)
+{
+    const json_t *line;
+    const char *name;
+
+    json_object_foreach(w->findings, name, line)
+    {
+        if (js_is(line, "State", state) && w->shown[js_int(line, "Index")].is_hidden)
+            put_line(w, line);
+    }
 }
 
 static void take_finding(struct watching *w, json_t *line)
@@ -109,7 +163,7 @@ static void take_finding(struct watching *w, json_t *line)
     if (before == NULL && (n & (n - 1)) == 0)
         sw_array_grow(w->shown, n, n + 1);
     if (before == NULL)
-        w->shown[n] = (struct verdict_line){ 0 };
+        w->shown[n] = (struct service_line){ 0 };
     js_set_int(line, "Index", before != NULL ? js_int(before, "Index") : (int64_t)n);
     json_object_set_new(w->findings, js_str(line, "Service"), line);
     show(w, line);
@@ -141,6 +195,7 @@ static void explain_failure(struct watching *w)
     if (w->has_explained)
         return;
     w->has_explained = true;
+    show_hidden(w, "pending");
     explain(w, failure);
     json_object_foreach(w->findings, name, line)
     {
@@ -158,6 +213,8 @@ static void name_removals(struct watching *w)
     if (w->has_named_removals || w->o->request == STACK_REMOVAL)
         return;
     w->has_named_removals = true;
+    if (has_begun && w->o->shows_only_slow) /* the list of changes has them */
+        return;
     end_progress(w);
     json_array_foreach(js_get(w->o->plan, "Objects"), i, object)
     {
@@ -182,7 +239,7 @@ static int on_line(void *arg, const json_t *line, struct sw_err *err)
         w->last = json_deep_copy(line);
         if (is_in(w, "removing") || is_in(w, "done"))
             name_removals(w);
-    } else if (w->progress.terminal) { /* a reason that lasts is printed in full */
+    } else if (w->progress.terminal || w->o->shows_only_slow) { /* for the reasons that last */
         json_object_foreach(w->findings, name, each) show(w, each);
     }
     /* The explanation of a withdrawal needs the client, which is busy until this request ends. */
@@ -335,14 +392,19 @@ static void print_failed(struct watching *w)
         escape_print_line(stderr, "  To go back: %s rollback %s", program, w->o->stack);
 }
 
-void stack_print_survival(const json_t *result)
+static void print_success(struct watching *w)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    const char *command =
-        status_survival(&text, js_get(result, "Survival"), cmd_time(result, "Time"));
+    const long long revision = js_int(w->last, "Revision");
 
-    escape_print_line(stdout, "Stack %s.%s%s", sw_buf_str(&text), *command != '\0' ? " Next: " : "",
-                      command);
+    if (!w->o->shows_only_slow || !w->o->waits || w->o->is_quiet)
+        return;
+    if (is_in(w, "paused")) {
+        show_hidden(w, "ready");
+        escape_print_line(stdout, "Revision %lld of stack %s works, and awaits promotion.",
+                          revision, w->o->stack);
+    } else {
+        escape_print_line(stdout, "Stack %s runs revision %lld.", w->o->stack, revision);
+    }
 }
 
 /* Return: the exit status. */
@@ -381,8 +443,10 @@ static int conclude(struct watching *w)
     }
     name_removals(w);
     print_completed_steps(stdout, js_get(w->last, "CompletedSteps"));
-    if (js_get(w->last, "Survival") != NULL)
-        stack_print_survival(w->last);
+    print_success(w);
+    if (js_get(w->last, "Survival") != NULL &&
+        survival_is_news(o->former_survival, js_get(w->last, "Survival")))
+        survival_print(w->last);
     return 0;
 }
 
@@ -415,6 +479,8 @@ int stack_watch(struct cli *cli, const struct stack_watch *o)
     progress_init(&w.progress, stdout, o->is_quiet);
     w.progress.once = true;
     r = poll_until(&poll, &err);
+    if (r < 0 && r != SW_E_DEADLINE)
+        show_hidden(&w, "pending");
     end_progress(&w);
     if (o->services != NULL)
         status = conclude_services(&w, r, &err);

@@ -16,8 +16,10 @@ struct stack_watch { /* all borrowed */
     bool awaits_tasks; /* of a removal that has its result */
     bool waits;        /* false: only until the objects are written */
     bool is_quiet;
-    bool shows_survival; /* after a success */
-    int64_t timeout_ns;  /* it ends only the waiting; 0: none */
+    bool shows_only_slow; /* of the services; a success then ends with a line about the stack */
+    bool shows_survival;  /* after a success, if it is news */
+    const json_t *former_survival; /* of survival_read() */
+    int64_t timeout_ns;            /* it ends only the waiting; 0: none */
 };
 
 /** stack_send() - client_call() for a request that is safe to repeat, which it does while there is no answer.
@@ -31,7 +33,5 @@ int64_t stack_patience_ns(const struct args *args);
 /** stack_watch() - show the progress, and explain any result but success. Return: the exit status, 0 or 1;
  * -1 if the daemon refuses to watch @o->services, as dockerd does, and nothing was explained. */
 [[nodiscard]] int stack_watch(struct cli *cli, const struct stack_watch *o);
-/** stack_print_survival() - print the last line of a deploy, for the "Survival" and "Time" of @result. */
-void stack_print_survival(const json_t *result);
 
 #endif

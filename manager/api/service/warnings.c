@@ -22,6 +22,7 @@
 #include "manager/https/policy/labels.h"
 #include "manager/service/autoscaler/policy.h"
 #include "manager/service/exclusive/labels.h"
+#include "manager/service/scheduler/closed_ports.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/storage/check/check.h"
 #include "manager/view/cron_job.h"
@@ -173,6 +174,22 @@ static void warn_of_size(const Swarm__V1__ServiceSpec *spec, struct sw_strs *out
                 bytes / 1024));
 }
 
+/* GET /status has these as the problem "port-closed", and as causes for which a stack does not survive. */
+static void omit_reported(const struct view *v, const Swarm__V1__ServiceSpec *was,
+                          struct sw_strs *found)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs reported = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    if (closed_ports_find(v, was, &text))
+        sw_strs_add(&reported, sw_buf_str(&text));
+    replicated_mounts_warn_failover(v, was, &reported);
+    for (size_t i = found->n; i-- > 0;) {
+        if (sw_strs_has(&reported, found->v[i]))
+            sw_strs_remove(found, i);
+    }
+}
+
 json_t *api_service_warnings(const struct api *a, const struct api_service_request *r)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = pb_clone(r->spec);
@@ -216,6 +233,8 @@ json_t *api_service_warnings(const struct api *a, const struct api_service_reque
                &data);
     for (size_t i = 0; i < data.warnings.n; i++)
         sw_strs_add(&found, data.warnings.v[i]);
+    if (r->omits_reported && was != NULL && found.n > 0)
+        omit_reported(a->view, was, &found);
     return api_warnings_json(&found);
 }
 

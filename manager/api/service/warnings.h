@@ -13,7 +13,8 @@ struct api_service_request {            /* all borrowed */
     const char *dropped;           /* as for rename_begin() */
     bool prunes;                   /* those services will be removed */
     bool secrets_change;           /* the same deploy creates or changes secrets first */
-    const struct sw_map *files;    /* as for templates_warn() */
+    bool omits_reported; /* the warnings that the stored service has too, and GET /status reports */
+    const struct sw_map *files; /* as for templates_warn() */
 };
 
 /** api_service_warnings() - an array of texts about what will not work as @r says, for json_decref(). */

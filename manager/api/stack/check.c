@@ -164,6 +164,8 @@ static json_t *find_warnings(struct stack_request *r, const struct view_service 
                                                  .dropped = sw_buf_str(&r->dropped),
                                                  .prunes = r->prunes,
                                                  .secrets_change = r->secrets_change,
+                                                 .omits_reported = json_is_true(
+                                                     json_object_get(r->body, "Project")),
                                                  .files = r->files_by_name };
 
     if (r->is_dry_run)

@@ -107,7 +107,7 @@ def first_deploy(p):
 
     tasks = p.tasks()
     output = p.run("deploy")
-    assert "No changes" in output and SURVIVES in output and p.tasks() == tasks
+    assert "No changes" in output and "survive" not in output and p.tasks() == tasks
     assert len(p.c.get(f"/stacks/{p.name}")["Revisions"]) == 1
     assert "--replicate=false" in p.run("volume", "convert", p.volumes[0], "local", status=1)
 
@@ -175,7 +175,8 @@ def refresh(p):
         p.check("old")
         p.write("replaced")
         source.write("new")
-        assert SURVIVES in p.run("deploy", "--yes", "--data-from", source.name)
+        assert "not survive" not in p.run("deploy", "--yes", "--data-from", source.name)
+        p.wait_protected()
         p.check("old", "new")
         source.check("old", "new")
         p.wait_protected()

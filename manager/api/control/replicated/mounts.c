@@ -191,6 +191,17 @@ void replicated_mounts_warn_managers(const struct view *v, struct sw_strs *out)
                                  n));
 }
 
+void replicated_mounts_warn_failover(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                     struct sw_strs *out)
+{
+    if (!replicated_mounts_any(spec->task))
+        return;
+    replicated_mounts_warn_managers(v, out);
+    if (has_local_data(v, spec->task))
+        sw_strs_add(out, "the service also has a local volume, which does not fail over: the label "
+                         "swarm.lost-volume says how long its tasks wait for that node");
+}
+
 static void resolve_slot_volumes(const struct view *v, Swarm__V1__ServiceSpec *spec)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs paths = { 0 };
@@ -232,13 +243,9 @@ void replicated_mounts_resolve(const struct view *v, Swarm__V1__ServiceSpec *spe
         return;
     if (mode_is_job(spec))
         warn_of_job(v, spec, warnings);
-    replicated_mounts_warn_managers(v, warnings);
+    replicated_mounts_warn_failover(v, spec, warnings);
     if (replicated_volume_check_network(v, &err) < 0)
         sw_strs_add(warnings, err.msg);
-    if (has_local_data(v, spec->task))
-        sw_strs_add(warnings,
-                    "the service also has a local volume, which does not fail over: the label "
-                    "swarm.lost-volume says how long its tasks wait for that node");
 }
 
 void replicated_mounts_warn_reserve(const struct view *v, struct replicator *r,

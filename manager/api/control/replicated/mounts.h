@@ -20,6 +20,9 @@ void replicated_mounts_resolve(const struct view *v, Swarm__V1__ServiceSpec *spe
  * resolved @spec would create. */
 void replicated_mounts_warn_reserve(const struct view *v, struct replicator *r,
                                     const Swarm__V1__ServiceSpec *spec, struct sw_strs *out);
+/** replicated_mounts_warn_failover() - add to @out why the replicated volumes of the resolved @spec would not fail over. */
+void replicated_mounts_warn_failover(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                     struct sw_strs *out);
 /** replicated_mounts_warn_managers() - add a line to @out if there are too few managers for a failover. */
 void replicated_mounts_warn_managers(const struct view *v, struct sw_strs *out);
 
