@@ -187,7 +187,8 @@ static int run_project(const struct deploy_source *source, struct deploy_cluster
     images_init(&images, source, cluster);
     prefetch_lists(source, cluster);
     prefetch_project(source, cluster);
-    if (read_cluster(cluster, &images, err) < 0)
+    images_prefetch_tags(&images);
+    if (read_cluster(cluster, &images, err) < 0 || images_read_tags(&images, err) < 0)
         return stop_if_refused(c, err->code);
     origin = origin_read(source, cluster);
 

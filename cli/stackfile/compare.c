@@ -157,7 +157,8 @@ json_t *compare_service(const json_t *stored, const json_t *wanted, const json_t
         name_networks(both[i], js_get(cluster, "Networks"));
         json_object_del(js_get(both[i], "Labels"), IMAGE_LABEL);    /* it repeats the image */
         json_object_del(js_get(both[i], "Labels"), SW_LABEL_BUILD); /* it describes the image */
-        js_del(both[i], TASK "ForceUpdate");                        /* a deploy keeps it */
+        json_object_del(js_get(both[i], "Labels"), SW_LABEL_SKIPPED_IMAGE); /* likewise */
+        js_del(both[i], TASK "ForceUpdate");                                /* a deploy keeps it */
     }
     resolve_host_ips(after);
     for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++)

@@ -18,6 +18,7 @@ import pytest
 from helpers.cli import SWARM, swarm
 from helpers.lab import Lab, make_lab, wait_for
 from helpers.project_folder import write
+from helpers.registries import Registry
 from helpers.slow_link import Link
 from helpers.terminal import Terminal
 
@@ -56,6 +57,50 @@ class Project:
 
     def read(self, service: str, *paths: str) -> str:
         return swarm(self.lab, "run", "--rm", "--network=none", self.image(service), "cat", *paths).stdout
+
+
+def build_version(lab: Lab, tag: str, version: str, node: int = 1) -> None:
+    swarm(lab, "build", "-q", "-t", tag, "-", stdin=f"FROM busybox:1\nRUN echo {version} >/version\n", node=node)
+
+
+def test_deploy_follows_a_tag_that_was_set_in_the_cluster(lab: Lab, tmp_path: Path) -> None:
+    p = Project(lab, tmp_path, "promoted", {}, web="image: 'app:live'")
+    build_version(lab, "app:live", "1")
+    build_version(lab, "app:tested", "2", node=2)
+    p.deploy()
+    swarm(lab, "tag", "app:tested", "app:live", node=2)
+    first = p.image("web")
+    assert "No changes." in p.deploy("--resolve-image=never")
+    assert "restart service promoted_web" in p.deploy("--dry-run") and p.image("web") == first
+    p.deploy()
+    second = p.image("web")
+    assert second != first and "No changes." in p.deploy() and "No changes." in p.deploy(node=2)
+    assert swarm(lab, "run", "--rm", "--network=none", second, "cat", "/version", node=2).stdout == "2\n"
+    swarm(lab, "rollback", "promoted")
+    assert p.image("web") == first
+    build_version(lab, "app:live", "3")
+    p.deploy()
+    assert p.read("web", "/version") == "3\n"
+
+
+def test_older_tag_of_the_cluster_does_not_replace_the_image_of_a_registry(lab: Lab, tmp_path: Path) -> None:
+    with contextlib.ExitStack() as cleanup:
+        cleanup.callback(Registry(lab, str(tmp_path)).end)
+        tag = "localhost:5000/app:1"
+        p = Project(lab, tmp_path, "pushed", {}, web=f"image: '{tag}'")
+        build_version(lab, tag, "pushed")
+        swarm(lab, "push", tag)
+        p.deploy()
+        pushed = p.image("web")
+        assert "No changes." in p.deploy()
+        build_version(lab, tag, "own")
+        p.deploy()
+        assert p.read("web", "/version") == "own\n"
+        p.deploy("--pull")
+        assert p.image("web") == pushed and "No changes." in p.deploy()
+        build_version(lab, tag, "newer")
+        p.deploy()
+        assert p.read("web", "/version") == "newer\n"
 
 
 def test_builds_get_the_images_of_this_deploy(lab: Lab, tmp_path: Path) -> None:

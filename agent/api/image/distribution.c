@@ -13,7 +13,8 @@
  * that never came from a registry is still used. On a manager, the local image is used only if the
  * name has not since been assigned to a different image elsewhere.
  *
- * With "registry=0", only the nodes are asked. */
+ * With "registry=0", only the nodes are asked. The reply then has "OnlyInCluster" unless the image was
+ * pulled from the repository of the name, or pushed to it. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -84,6 +85,12 @@ static json_t *describe(const char *digest, const char *media_type, uint64_t siz
                      architecture, "os", os);
 }
 
+static void note_origin(struct lookup *q, bool in_registry)
+{
+    if (!in_registry && !http_query_bool(q->req, "registry", true))
+        (void)json_object_set_new(q->known, "OnlyInCluster", json_true());
+}
+
 static void reply_known(struct lookup *q)
 {
     const char *why = q->why[0] != '\0' ? q->why : "its registry does not respond";
@@ -133,11 +140,14 @@ static void on_facts(void *arg, const struct image_facts *f, const char *why)
     struct lookup *q = arg;
 
     q->nodes_answered = true;
-    if (f != NULL)
+    if (f != NULL) {
         q->known =
             describe(f->manifest, f->manifest_type, f->manifest_size, f->os, f->architecture);
-    else if (!q->registry_asked)
+        if (q->req != NULL)
+            note_origin(q, f->in_registry);
+    } else if (!q->registry_asked) {
         keep_first_error(q, why);
+    }
     advance(q);
 }
 
@@ -203,11 +213,13 @@ static void begin(void *arg, const char *digest)
     q->local_only = here != NULL && !image_is_in_registry(here);
     if (q->may_ask_registry && (!hub || (here != NULL && here->pulled)))
         ask_registry(q);
-    if (here != NULL)
+    if (here != NULL) {
         q->known = describe(here->manifest, here->manifest_type, here->manifest_size, here->os,
                             here->architecture);
-    else
+        note_origin(q, image_can_be_pulled(here, q->name));
+    } else {
         ask_nodes(q);
+    }
     advance(q);
 }
 

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "cli/client/concurrent/prefetch.h"
 #include "cli/cmd/service/service.h"
 #include "cli/spec/imageref.h"
 #include "cli/spec/platform.h"
@@ -42,13 +43,14 @@ static int complete_image(const struct deploy_images *images, const struct build
 void images_init(struct deploy_images *images, const struct deploy_source *source,
                  const struct deploy_cluster *cluster)
 {
-    *images =
-        (struct deploy_images){ source->command, source, cluster, source->builds, json_object() };
+    *images = (struct deploy_images){ source->command, source,        cluster,
+                                      source->builds,  json_object(), json_object() };
 }
 
 void images_fini(struct deploy_images *images)
 {
     json_decref(images->resolved);
+    json_decref(images->own_tags);
 }
 
 int images_keep(struct deploy_images *images, struct sw_err *err)
@@ -68,9 +70,10 @@ int images_build(struct deploy_images *images, struct sw_err *err)
     for (const struct build_node *n = g->v; n < g->v + g->n; n++) {
         SW_CLEANUP(sw_free_ptr) char *tags = strv_join(&n->tags, ", ");
 
-        printf(n->image != NULL ? "Keeping image %s: its inputs have not changed\n"
-                                : "Building image %s\n",
-               tags);
+        if (n->image == NULL)
+            printf("Building image %s\n", tags);
+        else if (!images->command->mode->omits_unchanged)
+            printf("Keeping image %s: its inputs have not changed\n", tags);
     }
     fflush(stdout);
     if (build_graph_run(images->source, images->cluster, g, err) < 0)
@@ -166,7 +169,101 @@ static char *wanted_image(const json_t *spec)
     return tagged != NULL ? tagged : cli_strdup(image_in_file(spec));
 }
 
-enum pin { PIN_BUILT, PIN_DEPLOYED, PIN_RESOLVED, PIN_NONE };
+/* ---- the cluster's own tags ------------------------------------------------------------------ */
+
+static char *tag_url(const char *image)
+{
+    struct sw_buf url = SW_BUF_INIT;
+
+    url_path(&url, "/distribution/", image, "/json?registry=0");
+    return cli_take(&url);
+}
+
+/* The images of the files that have no digest and are not built, sorted. */
+static void list_tags(const struct deploy_images *images, struct strv *out)
+{
+    const json_t *spec;
+    size_t i;
+
+    if (!images->cluster->uses_leader ||
+        strcmp(args_str(images->command->args, "resolve-image"), "never") == 0)
+        return;
+    json_array_foreach(images->source->services, i, spec)
+    {
+        SW_CLEANUP(sw_free_ptr) char *image = imageref_tagged(image_in_file(spec));
+
+        if (image != nullptr && strchr(image, '@') == nullptr &&
+            build_graph_find_main(images->builds, image) == nullptr)
+            sw_strs_insert(out, image);
+    }
+}
+
+void images_prefetch_tags(const struct deploy_images *images)
+{
+    SW_CLEANUP(strv_fini) struct strv tags = { 0 };
+
+    list_tags(images, &tags);
+    for (size_t i = 0; i < tags.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *url = tag_url(tags.v[i]);
+
+        client_prefetch(images->cluster->client, url);
+    }
+}
+
+int images_read_tags(struct deploy_images *images, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv tags = { 0 };
+
+    list_tags(images, &tags);
+    for (size_t i = 0; i < tags.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *url = tag_url(tags.v[i]);
+        json_auto_t *answer = nullptr;
+        const int r = cli_get(images->command->cli, url, &answer, err);
+
+        /* The leader refuses an invalid name, with its service. */
+        if (r < 0 && r != SW_E_NOT_FOUND && r != SW_E_INVALID)
+            return sw_err_wrap(err, "look up image %s", tags.v[i]);
+        if (js_bool(answer, "OnlyInCluster"))
+            json_object_set_new(images->own_tags, tags.v[i],
+                                json_pack("{s:s, s:O*}", "Digest",
+                                          js_str(answer, "Descriptor.digest"), "Platform",
+                                          json_array_get(js_get(answer, "Platforms"), 0)));
+    }
+    return 0;
+}
+
+/* Return: the digest of the cluster's own tag @image, unless @spec has that image; or "". */
+static const char *other_digest(const struct deploy_images *images, const json_t *spec,
+                                const char *image)
+{
+    const char *digest = js_str(json_object_get(images->own_tags, image), "Digest");
+    const char *at = strchr(js_str(spec, IMAGE), '@');
+
+    return at != nullptr && strcmp(at + 1, digest) == 0 ? "" : digest;
+}
+
+static bool tag_has_moved(const struct deploy_images *images, const json_t *old, const char *image)
+{
+    const char *digest = other_digest(images, old, image);
+
+    return *digest != '\0' && strcmp(digest, cmd_label(old, SW_LABEL_SKIPPED_IMAGE)) != 0;
+}
+
+/* Without the label, the deploy after one with --pull would return to the cluster's older image. */
+static void set_skipped(const struct deploy_images *images, json_t *spec, const json_t *old,
+                        const char *image)
+{
+    const char *digest = other_digest(images, spec, image);
+
+    if (*digest == '\0' && js_is(old, IMAGE, js_str(spec, IMAGE))) /* its node may be down */
+        digest = cmd_label(old, SW_LABEL_SKIPPED_IMAGE);
+    if (*digest != '\0')
+        js_put(js_obj(spec, "Labels"), SW_LABEL_SKIPPED_IMAGE, digest);
+}
+
+/* ---- the choice ------------------------------------------------------------------------------ */
+
+enum pin { PIN_BUILT, PIN_DEPLOYED, PIN_OWN_TAG, PIN_RESOLVED, PIN_NONE };
 
 /* @image: of wanted_image(). */
 static enum pin choose_pin(const struct deploy_images *images, const json_t *spec,
@@ -185,7 +282,7 @@ static enum pin choose_pin(const struct deploy_images *images, const json_t *spe
     if (old != NULL && strcmp(image_in_file(old), image_in_file(spec)) == 0 &&
         strcmp(how, "always") != 0 &&
         (!images->command->mode->is_project || still_has_image(old, image)))
-        return PIN_DEPLOYED; /* or tasks would restart */
+        return tag_has_moved(images, old, image) ? PIN_OWN_TAG : PIN_DEPLOYED;
     return strcmp(how, "never") != 0 ? PIN_RESOLVED : PIN_NONE;
 }
 
@@ -204,6 +301,9 @@ json_t *images_pin(struct deploy_images *images, const json_t *planned)
     case PIN_DEPLOYED:
         copy_image(spec, old, images->command->mode->is_project);
         break;
+    case PIN_OWN_TAG:
+        pin_built(spec, old, image, json_object_get(images->own_tags, image));
+        break;
     case PIN_RESOLVED:
         pin_resolved(images, spec, image);
         break;
@@ -212,6 +312,8 @@ json_t *images_pin(struct deploy_images *images, const json_t *planned)
         break;
     }
     set_record(images, spec, old, built);
+    if (images->command->mode->is_project)
+        set_skipped(images, spec, old, image);
     return spec;
 }
 

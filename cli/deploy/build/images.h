@@ -14,6 +14,7 @@ struct deploy_images {
     const struct deploy_cluster *cluster;
     struct build_graph *builds; /* that of the source, whose nodes get their images here; or NULL */
     json_t *resolved;           /* image -> a specification with the registry's answer */
+    json_t *own_tags; /* image -> {"Digest", "Platform"}, if its tag was set in the cluster */
 };
 
 /* Functions that take @err return 0 or an error of the client. */
@@ -23,6 +24,11 @@ void images_init(struct deploy_images *images, const struct deploy_source *sourc
                  const struct deploy_cluster *cluster);
 void images_fini(struct deploy_images *images);
 
+/** images_prefetch_tags() - announce the requests of images_read_tags(). They need only the stack's record. */
+void images_prefetch_tags(const struct deploy_images *images);
+/** images_read_tags() - find the images of the files that "swarm tag", "build" or "load" has given their tags.
+ * images_pin() then follows those tags. */
+[[nodiscard]] int images_read_tags(struct deploy_images *images, struct sw_err *err);
 /** images_prefetch() - announce the lookups of images_pin(), for the new or the existing services. */
 void images_prefetch(const struct deploy_images *images, bool of_new_services);
 /** images_keep() - for a diff: find the deployed images that images_build() would keep. */

@@ -195,6 +195,9 @@
     LABEL("swarm.adopt.carrier", TEXT, NULL, "Marks a container that copies an adopted volume",    \
           INTERNAL(SW_ON_CONTAINER))                                                               \
     LABEL("swarm.build", TEXT, NULL, "Digests of the inputs of a built image", INTERNAL(SW_ON_SERVICE)) \
+    LABEL("swarm.skipped-image", TEXT, NULL,                                                       \
+          "The cluster's image with the same tag, which the registry's has replaced",              \
+          INTERNAL(SW_ON_SERVICE))                                                                 \
     LABEL("swarm.project.path", TEXT, NULL, "The path of a Compose project that a volume holds",   \
           INTERNAL(SW_ON_VOLUME))                                                                  \
     LABEL("swarm.project.imported", TEXT, NULL, "The stack whose deploy has imported a volume",    \
