@@ -19,12 +19,14 @@
 #include "common/base/path.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
+#include "common/rules/recovery_key.h"
 
 #define LINKS_MAX 40 /* longest chain of symbolic links, as in the kernel */
 
 struct walk {
     const char *root;
     const struct sw_ignore *ignore;
+    const struct listing_omissions *omit;
     struct strv wanted; /* normalized patterns without a leading slash; "" matches all */
     struct strv *out;
 };
@@ -94,6 +96,30 @@ static void follow(struct walk *w, int dir, const char *name, const char *path)
     }
 }
 
+static const char *sum_of(const char *path, const struct stat *st, json_t *sums,
+                          struct sw_err *err);
+
+/* A file that cannot be read fails later. */
+static bool is_omitted(const struct walk *w, const char *name, const struct stat *st)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = NULL;
+    struct sw_err ignored;
+    const char *sum;
+
+    if (w->omit == NULL || strv_has(&w->wanted, name))
+        return false;
+    path = sw_path_join(w->root, name);
+    if (json_object_get(w->omit->paths, path) != NULL)
+        return true;
+    sum =
+        S_ISREG(st->st_mode) && st->st_size > 0 ? sum_of(path, st, w->omit->sums, &ignored) : NULL;
+    if (sum == NULL || sum[PACKET_SUM_BYTES] == 0)
+        return false;
+    if (w->omit->keys != NULL)
+        sw_strs_insert(w->omit->keys, path);
+    return true;
+}
+
 static int walk(struct walk *w, const char *folder, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *full = cli_printf("%s/%s", w->root, folder);
@@ -114,7 +140,7 @@ static int walk(struct walk *w, const char *folder, struct sw_err *err)
             continue;
         if (fstatat(dir, names.v[i], &st, AT_SYMLINK_NOFOLLOW) < 0)
             return sw_err_errno(err, errno, "stat %s/%s", w->root, path);
-        if (S_ISSOCK(st.st_mode))
+        if (S_ISSOCK(st.st_mode) || is_omitted(w, path, &st))
             continue;
         strv_add(w->out, path);
         if (S_ISLNK(st.st_mode))
@@ -128,9 +154,9 @@ static int walk(struct walk *w, const char *folder, struct sw_err *err)
 }
 
 int listing_make(const char *root, const struct strv *wanted, const struct sw_ignore *ignore,
-                 struct strv *out, struct sw_err *err)
+                 const struct listing_omissions *omit, struct strv *out, struct sw_err *err)
 {
-    struct walk w = { .root = root, .ignore = ignore, .out = out };
+    struct walk w = { .root = root, .ignore = ignore, .omit = omit, .out = out };
     size_t known = 0;
     int r = 0;
 
@@ -169,7 +195,7 @@ static void read_xattrs(const char *path, struct listing_entry *e)
 }
 #endif
 
-static int hash_file(const char *path, uint8_t out[SW_SHA256_BYTES])
+static int hash_file(const char *path, uint8_t out[SW_SHA256_BYTES], bool *is_key)
 {
     SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     struct sw_sha256 sum;
@@ -177,38 +203,44 @@ static int hash_file(const char *path, uint8_t out[SW_SHA256_BYTES])
     ssize_t n = -1;
 
     sw_sha256_init(&sum);
-    while (fd >= 0 && (n = read(fd, block, sizeof(block))) > 0)
+    for (bool is_first = true; fd >= 0 && (n = read(fd, block, sizeof(block))) > 0;
+         is_first = false) {
+        *is_key |= is_first && sw_is_recovery_key(block, (size_t)n);
         sw_sha256_add(&sum, block, (size_t)n);
+    }
     sw_sha256_final(&sum, out);
     return n < 0 ? -errno : 0;
 }
 
-/* No program can restore a ctime, so it shows that a file is as this process has read it before. */
-static int read_sum(const char *path, const struct stat *st, json_t *sums, struct packet_stat *p,
-                    struct sw_err *err)
+/* No program can restore a ctime, so it shows that a file is as this process has read it before.
+ * Return: PACKET_SUM_BYTES of the digest, and a byte that is 1 for a recovery key; borrowed from @sums. NULL after an error. */
+static const char *sum_of(const char *path, const struct stat *st, json_t *sums, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
     char *version = cli_printf("%lld %lld.%ld %s", (long long)st->st_size,
                                (long long)OS_CTIME(st).tv_sec, (long)OS_CTIME(st).tv_nsec, path);
-    uint8_t sum[SW_SHA256_BYTES];
+    uint8_t sum[SW_SHA256_BYTES + 1];
+    bool is_key = false;
 
     if (json_object_get(sums, version) == NULL) {
-        const int r = hash_file(path, sum);
+        const int r = hash_file(path, sum, &is_key);
 
-        if (r < 0)
-            return sw_err_errno(err, -r, "read %s", path);
+        if (r < 0) {
+            (void)sw_err_errno(err, -r, "read %s", path);
+            return NULL;
+        }
+        sum[PACKET_SUM_BYTES] = is_key;
         json_object_set_new_nocheck(sums, version,
-                                    json_stringn_nocheck((const char *)sum, PACKET_SUM_BYTES));
+                                    json_stringn_nocheck((const char *)sum, PACKET_SUM_BYTES + 1));
     }
-    p->sum = json_string_value(json_object_get(sums, version));
-    return 0;
+    return json_string_value(json_object_get(sums, version));
 }
 
 /* The owner is left out, because files from a build context belong to root in the image. */
 int listing_read(const char *root, const char *name, json_t *sums, struct listing_entry *out,
                  struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s/%s", root, name);
+    SW_CLEANUP(sw_free_ptr) char *path = sw_path_join(root, name);
     struct stat st;
     ssize_t n = lstat(path, &st);
 
@@ -230,7 +262,10 @@ int listing_read(const char *root, const char *name, json_t *sums, struct listin
 #ifdef __linux__
     read_xattrs(path, out);
 #endif
-    return S_ISREG(st.st_mode) && st.st_size > 0 ? read_sum(path, &st, sums, &out->stat, err) : 0;
+    if (!S_ISREG(st.st_mode) || st.st_size == 0)
+        return 0;
+    out->stat.sum = sum_of(path, &st, sums, err);
+    return out->stat.sum != NULL ? 0 : err->code;
 }
 
 /* ---- the digest of a listing ----------------------------------------------------------------- */
@@ -267,18 +302,18 @@ char *listing_digest_end(struct sw_sha256 *sum)
 }
 
 char *listing_digest(const char *root, const struct strv *wanted, const struct sw_ignore *ignore,
-                     json_t *sums, const atomic_bool *stop)
+                     const struct listing_omissions *omit, const atomic_bool *stop)
 {
     SW_CLEANUP(strv_fini) struct strv paths = { 0 };
     struct listing_entry e;
     struct sw_sha256 sum;
     struct sw_err ignored;
 
-    if (listing_make(root, wanted, ignore, &paths, &ignored) < 0)
+    if (listing_make(root, wanted, ignore, omit, &paths, &ignored) < 0)
         return NULL;
     listing_digest_begin(&sum, wanted);
     for (size_t i = 0; i < paths.n; i++) {
-        if (atomic_load(stop) || listing_read(root, paths.v[i], sums, &e, &ignored) < 0)
+        if (atomic_load(stop) || listing_read(root, paths.v[i], omit->sums, &e, &ignored) < 0)
             return NULL;
         listing_digest_add(&sum, &e.stat);
     }

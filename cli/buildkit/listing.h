@@ -12,18 +12,27 @@
 #include "common/grpc/packet.h"
 #include "common/rules/ignore.h"
 
+/* What a deploy leaves out besides the ignore file, unless a wanted pattern is exactly that path: these paths, and
+ * recovery keys. */
+struct listing_omissions {
+    const json_t *paths; /* a set of absolute paths; may be NULL */
+    json_t *sums;        /* as for listing_read() */
+    struct strv *keys;   /* gets the recovery keys; may be NULL */
+};
+
 /**
  * listing_make() - list the paths under @root depth first, with siblings sorted bytewise
  * @wanted: path patterns; empty means everything. If a pattern names a symbolic link, its target is
  *          listed too, resolved as if @root were "/".
  * @ignore: paths to exclude; may be NULL
+ * @omit:   may be NULL
  * @out:    must be empty
  *
  * Return: 0; -errno.
  */
 [[nodiscard]] int listing_make(const char *root, const struct strv *wanted,
-                               const struct sw_ignore *ignore, struct strv *out,
-                               struct sw_err *err);
+                               const struct sw_ignore *ignore, const struct listing_omissions *omit,
+                               struct strv *out, struct sw_err *err);
 
 struct listing_entry {
     struct packet_stat stat;
@@ -47,9 +56,9 @@ void listing_digest_begin(struct sw_sha256 *sum, const struct strv *wanted);
 void listing_digest_add(struct sw_sha256 *sum, const struct packet_stat *entry);
 /** listing_digest_end() - the digest in hexadecimal digits. Release with sw_free(). */
 char *listing_digest_end(struct sw_sha256 *sum);
-/** listing_digest() - the digest of all entries of listing_make(). @sums: as for listing_read().
+/** listing_digest() - the digest of all entries of listing_make().
  * Return: release with sw_free(); NULL if one cannot be read, or another thread has set *@stop. */
 char *listing_digest(const char *root, const struct strv *wanted, const struct sw_ignore *ignore,
-                     json_t *sums, const atomic_bool *stop);
+                     const struct listing_omissions *omit, const atomic_bool *stop);
 
 #endif

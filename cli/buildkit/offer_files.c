@@ -294,7 +294,7 @@ static int list_folder(struct sending *s, struct sw_err *err)
         sw_buf_printf(&lines, "%s%s\n", *excluded.v[i] == '#' ? "/" : "", excluded.v[i]);
     if (sw_ignore_parse(&ignore, &lines, err) < 0)
         return sw_err_wrap(err, ".dockerignore");
-    r = listing_make(s->root, &wanted, ignore, &s->paths, err);
+    r = listing_make(s->root, &wanted, ignore, s->offer->request->omit, &s->paths, err);
     sw_ignore_free(ignore);
     return r;
 }

@@ -11,6 +11,8 @@
 
 enum solve_progress { SOLVE_PLAIN, SOLVE_TERMINAL, SOLVE_QUIET };
 
+struct listing_omissions;
+
 struct solve_request {
     json_t *attrs;   /* string attributes for dockerfile.v0: "target", "build-arg:NAME" ... */
     json_t *folders; /* name -> absolute path; "context" is the main build context */
@@ -21,6 +23,7 @@ struct solve_request {
         sent; /* filled: the set of the listing_digest() of each transfer, and of the SHA-256 of @dockerfile */
     const char
         *shared_key; /* the daemon caches @folders under it; NULL: this host and their paths */
+    const struct listing_omissions *omit; /* borrowed; NULL: only ignore files apply */
     struct sw_buf dockerfile; /* contents of the file that the "filename" attribute names */
     struct sw_buf ignore;     /* contents of FILENAME.dockerignore, if @has_ignore */
     bool has_ignore;

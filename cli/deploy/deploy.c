@@ -14,6 +14,7 @@
 #include "cli/deploy/options.h"
 #include "cli/deploy/read/prefetch.h"
 #include "cli/deploy/read/project.h"
+#include "cli/deploy/read/uploads.h"
 #include "cli/deploy/submit/submit.h"
 #include "cli/deploy/watch/notices.h"
 #include "cli/deploy/watch/survival.h"
@@ -134,8 +135,7 @@ static int check_project(const struct deploy_request *r, struct deploy_imports *
     const struct deploy_plan *p = r->plan;
 
     check_shared(p, imports);
-    if (check_inputs(p->source, err) < 0 || check_conflicts(p, err) < 0 ||
-        ask_leader(r, out, err) < 0)
+    if (check_conflicts(p, err) < 0 || ask_leader(r, out, err) < 0)
         return err->code;
     imports_check(p->command, out, imports);
     print_placement_warnings(p);
@@ -175,6 +175,8 @@ static int run_project(const struct deploy_source *source, struct deploy_cluster
     const struct deploy_command *c = source->command;
     SW_CLEANUP(images_fini) struct deploy_images images;
     SW_CLEANUP(origin_fini) struct deploy_origin origin = { 0 };
+    SW_CLEANUP(choices_fini) struct deploy_choices choices = { 0 };
+    SW_CLEANUP(contexts_fini) struct deploy_contexts contexts = { 0 };
     SW_CLEANUP(imports_fini) struct deploy_imports imports = { 0 };
     SW_CLEANUP(mounts_fini) struct deploy_mounts mounts = { 0 };
     SW_CLEANUP(files_fini) struct deploy_files files = { 0 };
@@ -185,6 +187,11 @@ static int run_project(const struct deploy_source *source, struct deploy_cluster
     int result;
 
     images_init(&images, source, cluster);
+    /* The selection for builds comes first, so that their files are read while the cluster answers. */
+    if (uploads_read(source, &choices, err) < 0 ||
+        contexts_select(source, &choices, &contexts, err) < 0)
+        return stop_if_refused(c, err->code);
+    images_omit(&images, &contexts);
     prefetch_lists(source, cluster);
     prefetch_project(source, cluster);
     images_prefetch_tags(&images);
@@ -192,13 +199,15 @@ static int run_project(const struct deploy_source *source, struct deploy_cluster
         return stop_if_refused(c, err->code);
     origin = origin_read(source, cluster);
 
-    if (mounts_place(source, cluster, &mounts, &imports, err) < 0 ||
-        files_select(&mounts, &files, err) < 0 ||
+    if (mounts_place(source, cluster, &choices, &mounts, &imports, err) < 0 ||
+        files_select(&mounts, &contexts, &files, err) < 0 ||
         (cluster->uses_leader && replicate_measure(c, &sizes, err) < 0))
         return stop_if_refused(c, err->code);
+    questions_refuse(c, source->dir, &files.open, &contexts.open);
     plan = plan_project(&mounts, &files, &imports);
     print_plan(&plan);
 
+    check_inputs(source, &choices, &contexts);
     request = (struct deploy_request){ &plan, &images, &files, &imports, sizes };
     result = stop_if_refused(c, check_project(&request, &imports, &preview, err));
     if (result != 0)
@@ -253,9 +262,14 @@ static int check_stack_file(const struct deploy_request *r, struct deploy_previe
                             struct sw_err *err)
 {
     const struct deploy_plan *p = r->plan;
+    SW_CLEANUP(contexts_fini) struct deploy_contexts contexts = { 0 };
 
-    if ((p->command->mode != &DOCKER && check_inputs(p->source, err) < 0) ||
-        check_conflicts(p, err) < 0 || ask_leader(r, out, err) < 0)
+    if (p->command->mode != &DOCKER) {
+        if (contexts_list(p->source, &contexts, err) < 0)
+            return err->code;
+        check_inputs(p->source, &(struct deploy_choices){ 0 }, &contexts);
+    }
+    if (check_conflicts(p, err) < 0 || ask_leader(r, out, err) < 0)
         return err->code;
     print_placement_warnings(p);
     return 0;

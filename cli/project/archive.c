@@ -11,12 +11,16 @@
 #include <unistd.h>
 
 #include "cli/base/text.h"
+#include "cli/project/untracked.h"
 #include "common/base/macro.h"
 #include "common/base/path.h"
+#include "common/rules/recovery_key.h"
 #include "common/rules/service/project_files.h"
 #include "common/tar/tar.h"
 
 #define TOO_LARGE_ADVICE "Build large content into an image, or leave it out with --no-upload PATH"
+
+static constexpr int LEFT_OUT = 1;
 
 /* Which files are selected at a path. */
 enum rule {
@@ -73,6 +77,12 @@ static bool mounts_a_file(const struct project_tree *t, const json_t *mount)
            !S_ISDIR(st.st_mode);
 }
 
+/* So the archives above it are the same in a clone that lacks it. */
+static bool has_own_archive(const struct project_tree *t, const char *path)
+{
+    return strv_has(&t->plan->uploads, path) && strv_has(&t->sources, path);
+}
+
 /* The container runtime cannot create a mount point in a read-only mount. */
 static void add_mount_points(struct project_tree *t, const struct project_mount *outer)
 {
@@ -82,14 +92,54 @@ static void add_mount_points(struct project_tree *t, const struct project_mount 
     json_array_foreach(js_get(outer->spec, PROJECT_MOUNTS), i, inner)
     {
         SW_CLEANUP(sw_free_ptr) char *rest = project_target_below(outer->mount, inner);
+        SW_CLEANUP(sw_free_ptr) char *path = project_join(outer->path, rest != NULL ? rest : "");
 
-        if (rest != NULL && *rest != '\0')
-            strv_take(mounts_a_file(t, inner) ? &t->mount_files : &t->mount_dirs,
-                      project_join(outer->path, rest));
+        /* An upload in the same volume is its own mount point. */
+        if (rest != NULL && *rest != '\0' &&
+            !(has_own_archive(t, path) && project_nearest(&t->plan->volumes, outer->path) != NULL &&
+              js_is(inner, "Source", js_str(outer->mount, "Source"))))
+            strv_take(mounts_a_file(t, inner) ? &t->mount_files : &t->mount_dirs, sw_steal(path));
     }
 }
 
-int project_tree_read(struct project_tree *t, struct sw_err *err)
+bool project_git_decides(const struct project_plan *plan, const struct project_git *git,
+                         const char *path)
+{
+    const char *nearest = "";
+
+    for (size_t i = 0; i < plan->n_mounts; i++) {
+        if (project_below(plan->mounts[i].path, path) != nullptr &&
+            strlen(plan->mounts[i].path) > strlen(nearest))
+            nearest = plan->mounts[i].path;
+    }
+    return strcmp(nearest, path) != 0 && project_git_find(git, nearest) != nullptr;
+}
+
+int project_read_git(struct project_plan *plan, const struct strv *upload, const json_t *links,
+                     struct project_git *out, struct sw_err *err)
+{
+    for (size_t i = 0; i < plan->n_mounts; i++) {
+        if (project_git_list(out, plan->mounts[i].path, err) < 0)
+            return err->code;
+    }
+    project_git_read_inodes(out);
+    for (size_t i = 0; i < upload->n; i++) {
+        const char *path = upload->v[i];
+
+        if (project_git_decides(plan, out, path) && project_git_find(out, path) == nullptr &&
+            json_object_get(links, path) == nullptr && !project_is_recovery_key(path))
+            sw_strs_insert(&plan->uploads, path);
+    }
+    for (size_t i = plan->uploads.n; i-- > 0;) {
+        SW_CLEANUP(sw_free_ptr) char *parent = project_join(plan->uploads.v[i], "..");
+
+        if (project_nearest(&plan->uploads, parent) != nullptr)
+            strv_remove(&plan->uploads, i);
+    }
+    return 0;
+}
+
+void project_tree_read(struct project_tree *t)
 {
     for (size_t i = 0; i < t->plan->n_mounts; i++)
         sw_strs_insert(&t->sources, t->plan->mounts[i].path);
@@ -98,20 +148,16 @@ int project_tree_read(struct project_tree *t, struct sw_err *err)
         struct stat st;
         bool exists = stat(path, &st) == 0;
 
-        if (project_git_list(&t->git, path, err) < 0)
-            return err->code;
         if (exists && !S_ISDIR(st.st_mode))
             strv_add(&t->files, path);
         /* The update of an outer directory must not remove one that another task has mounted. */
         if (!strv_has(&t->files, path))
             strv_add(&t->mount_dirs, path);
     }
-    project_git_read_inodes(&t->git);
     for (size_t i = 0; i < t->plan->n_mounts; i++) {
         if (js_bool(t->plan->mounts[i].mount, "ReadOnly"))
             add_mount_points(t, &t->plan->mounts[i]);
     }
-    return 0;
 }
 
 void project_tree_fini(struct project_tree *t)
@@ -124,22 +170,17 @@ void project_tree_fini(struct project_tree *t)
     strv_fini(&t->sources);
     strv_fini(&t->mount_dirs);
     strv_fini(&t->mount_files);
-    project_git_fini(&t->git);
 }
 
 /* ---- selection ------------------------------------------------------------------------------- */
 
 static bool is_never_sent(const struct project_tree *t, const char *path)
 {
-    static const char *const placeholders[] = { ".gitkeep", ".gitignore",   ".keep",
-                                                ".empty",   ".placeholder", ".DS_Store" };
     SW_CLEANUP(sw_free_ptr) char *relative = project_relative(t->plan->dir, path);
     const char *name = sw_path_base(relative);
 
-    for (size_t i = 0; i < SW_ARRAY_LEN(placeholders); i++) {
-        if (strcmp(name, placeholders[i]) == 0)
-            return !strv_has(&t->sources, path);
-    }
+    if (project_is_placeholder(relative))
+        return !strv_has(&t->sources, path);
     return strcmp(name, ".git") == 0 || strstr(relative, "/.git/") != NULL;
 }
 
@@ -168,14 +209,14 @@ static enum rule rule_at(const struct walk *w, const char *path)
     if (project_nearest(&t->upload, path) != NULL)
         return RULE_UPLOAD;
     /* For a link to a single file, Git has answered about the link and not about the file. */
-    if (strv_has(&t->files, path) || project_nearest(&t->git.listed, path) == NULL)
+    if (strv_has(&t->files, path) || project_nearest(&t->git->listed, path) == NULL)
         return RULE_UNDECIDED;
     return RULE_TRACKED;
 }
 
 static bool is_tracked(const struct walk *w, const char *path)
 {
-    return project_git_find(&w->tree->git, path) != NULL;
+    return project_git_find(w->tree->git, path) != NULL;
 }
 
 static bool is_child(const char *dir, const char *path)
@@ -223,7 +264,7 @@ static bool is_mount_point(const struct project_tree *t, const char *path)
  * data directory. Other modes were set on purpose. */
 static uint32_t mode_of(const struct walk *w, const char *path, const struct stat *st)
 {
-    const json_t *checkout = project_git_find(&w->tree->git, path);
+    const json_t *checkout = project_git_find(w->tree->git, path);
     uint32_t mode = st->st_mode & 0777;
 
     if ((mode & 0666) == 0664 ||
@@ -260,8 +301,8 @@ static int refuse_undecided(const struct walk *w, const char *path, struct sw_er
                       w->is_external ? "a symbolic link leads to content outside the project"
                                      : "a service can write there, and without Git it is not known "
                                        "whether its content belongs to the project",
-                      word, word, word, t->git.failure != NULL ? ". Git failed: " : "",
-                      t->git.failure != NULL ? t->git.failure : "");
+                      word, word, word, t->git->failure != NULL ? ". Git failed: " : "",
+                      t->git->failure != NULL ? t->git->failure : "");
 }
 
 static int refuse_absent(const struct walk *w, const char *path, const char *cause,
@@ -315,6 +356,7 @@ static bool still_has(int fd, const uint8_t *data, size_t size)
     return n == 0 && done == size;
 }
 
+/* Return: 0; LEFT_OUT for a recovery key that no mount names; an error. */
 static int put_file(struct walk *w, const char *path, const struct stat *st, struct sw_err *err)
 {
     const struct tar_entry e = { .type = TAR_FILE,
@@ -323,11 +365,14 @@ static int put_file(struct walk *w, const char *path, const struct stat *st, str
                                  .size = (uint64_t)st->st_size };
     SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     size_t size = (size_t)e.size, done = 0;
-    uint8_t *data;
+    uint8_t *data, head[SW_RECOVERY_KEY_HEAD_BYTES];
     ssize_t n;
 
     if (fd < 0)
         return sw_err_errno(err, errno, "open %s", path);
+    n = pread(fd, head, sizeof(head), 0);
+    if (n > 0 && sw_is_recovery_key(head, (size_t)n) && path != w->root)
+        return LEFT_OUT;
     if (put_header(w, path, e, err) < 0)
         return err->code;
     data = sw_buf_reserve(&w->out->tar, size + TAR_BLOCK);
@@ -350,9 +395,12 @@ static int put_file(struct walk *w, const char *path, const struct stat *st, str
 
 static int put_link(struct walk *w, const char *path, struct sw_err *err)
 {
+    const char *remembered = json_string_value(json_object_get(w->tree->links, path));
     char target[PATH_MAX + 1] = "";
 
-    if (readlink(path, target, PATH_MAX) < 0)
+    if (remembered != NULL)
+        (void)snprintf(target, sizeof(target), "%s", remembered);
+    else if (readlink(path, target, PATH_MAX) < 0)
         return sw_err_errno(err, errno, "read the link %s", path);
     return put_header(
         w, path,
@@ -384,7 +432,7 @@ static int list_unreadable(struct walk *w, const char *dir, struct strv *childre
         return 0;
     if (rule != RULE_TRACKED)
         return sw_err_errno(err, EACCES, "open %s", dir);
-    json_object_foreach(w->tree->git.tracked, path, permissions) add_child(dir, path, children);
+    json_object_foreach(w->tree->git->tracked, path, permissions) add_child(dir, path, children);
     strv_take(&w->out->untracked, project_relative(w->tree->plan->dir, dir));
     return 0;
 }
@@ -418,6 +466,8 @@ static int put_directory(struct walk *w, const char *dir, const struct stat *st,
                                  .mode = st != NULL ? mode_of(w, dir, st) : 0755,
                                  .uid = st != NULL ? uid_of(w, dir, true) : 0 };
     SW_CLEANUP(strv_fini) struct strv children = { 0 };
+    const json_t *target;
+    const char *link;
 
     if (put_header(w, dir, e, err) < 0 ||
         (st != NULL && list_directory(w, dir, &children, err) < 0))
@@ -428,6 +478,7 @@ static int put_directory(struct walk *w, const char *dir, const struct stat *st,
         add_child(dir, w->tree->mount_files.v[i], &children);
     for (size_t i = 0; i < w->tree->unsent.n; i++)
         add_child(dir, w->tree->unsent.v[i], &children);
+    json_object_foreach(w->tree->links, link, target) add_child(dir, link, &children);
     strv_sort(&children);
     for (size_t i = 0; i < children.n; i++) {
         if ((i == 0 || strcmp(children.v[i], children.v[i - 1]) != 0) &&
@@ -455,8 +506,9 @@ static int put_mount_point(struct walk *w, const char *path, struct sw_err *err)
 static int put_selected(struct walk *w, const char *path, const struct stat *st, struct sw_err *err)
 {
     enum rule rule = rule_at(w, path);
+    int r;
 
-    if (rule != RULE_NONE && strv_has(&w->tree->git.missing, path))
+    if (rule != RULE_NONE && strv_has(&w->tree->git->missing, path))
         return refuse_absent(w, path, PROJECT_MISSING_SUBMODULE, err);
     if (S_ISDIR(st->st_mode))
         return put_directory(w, path, st, err);
@@ -469,34 +521,68 @@ static int put_selected(struct walk *w, const char *path, const struct stat *st,
     }
     if (rule == RULE_UNDECIDED)
         return refuse_undecided(w, path, err);
+    r = S_ISLNK(st->st_mode) ? put_link(w, path, err) : put_file(w, path, st, err);
+    if (r == LEFT_OUT) {
+        strv_take(&w->out->recovery_keys, project_relative(w->tree->plan->dir, path));
+        return put_mount_point(w, path, err);
+    }
     w->out->n_files++;
     if (strv_has(&w->tree->private_files, path) && !strv_has(&w->tree->files, path))
         w->out->sends_private = w->out->needs_upload = true;
     else if (rule == RULE_ALL && w->out->first_untracked == NULL &&
              !strv_has(&w->tree->files, path) &&
-             project_nearest(&w->tree->git.listed, path) != NULL && !is_tracked(w, path))
+             project_nearest(&w->tree->git->listed, path) != NULL && !is_tracked(w, path))
         w->out->first_untracked = project_relative(w->tree->plan->dir, path);
     w->out->needs_upload |= rule == RULE_UPLOAD && !is_tracked(w, path);
-    return S_ISLNK(st->st_mode) ? put_link(w, path, err) : put_file(w, path, st, err);
+    return r;
+}
+
+static void leave_out_untracked(struct walk *w, const char *path, const struct stat *st)
+{
+    const struct project_tree *t = w->tree;
+
+    if (!project_git_decides(t->plan, t->git, path))
+        strv_take(&w->out->untracked, project_relative(t->plan->dir, path));
+    else if (S_ISREG(st->st_mode) && st->st_size > 0 && project_is_recovery_key(path))
+        strv_take(&w->out->recovery_keys, project_relative(t->plan->dir, path));
+    else if (!project_is_ignore_file(path) &&
+             (S_ISREG(st->st_mode) || project_has_content(path, NULL, NULL)))
+        strv_add(&w->out->undecided, path);
+}
+
+/* Whether @rule leaves @path out only because Git does not track it. */
+static bool needs_tracking(const struct walk *w, enum rule rule, const char *path)
+{
+    const struct project_tree *t = w->tree;
+
+    return (rule == RULE_TRACKED ||
+            (rule == RULE_ALL && project_git_decides(t->plan, t->git, path) &&
+             project_nearest(&t->upload, path) == NULL)) &&
+           !is_tracked(w, path);
 }
 
 static int visit(struct walk *w, const char *path, struct sw_err *err)
 {
     const struct project_tree *t = w->tree;
     enum rule rule = rule_at(w, path);
-    bool excluded = rule == RULE_NONE || (rule == RULE_TRACKED && !is_tracked(w, path));
+    const bool untracked = needs_tracking(w, rule, path);
+    const bool excluded = rule == RULE_NONE || untracked;
     struct stat st;
 
-    if (is_never_sent(t, path) || (path != w->root && strv_has(&t->plan->volumes, path)))
+    if (is_never_sent(t, path) ||
+        (path != w->root && (strv_has(&t->plan->volumes, path) || has_own_archive(t, path))))
         return put_mount_point(w, path, err);
     if (strv_has(&t->private_files, path) && !strv_has(&t->upload, path) &&
-        !strv_has(&t->files, path) && rule != RULE_NONE) {
+        !strv_has(&t->files, path) && rule != RULE_NONE &&
+        !(untracked && project_git_decides(t->plan, t->git, path))) {
         strv_take(&w->out->private_files, project_relative(t->plan->dir, path));
         w->out->withholds_private |= !excluded;
         return put_mount_point(w, path, err);
     }
     /* Like the kernel, follow a link only if it is the source of a mount. */
-    if ((strv_has(&t->sources, path) ? stat(path, &st) : lstat(path, &st)) < 0) {
+    if (json_object_get(t->links, path) != NULL) {
+        st = (struct stat){ .st_mode = S_IFLNK };
+    } else if ((strv_has(&t->sources, path) ? stat(path, &st) : lstat(path, &st)) < 0) {
         if (errno != ENOENT && !excluded)
             return sw_err_errno(err, errno, "stat %s", path);
         w->out->is_missing |= path == w->root;
@@ -505,8 +591,8 @@ static int visit(struct walk *w, const char *path, struct sw_err *err)
     if (!excluded || (S_ISDIR(st.st_mode) && (project_contains_any(path, &t->sources) ||
                                               project_contains_any(path, &t->upload))))
         return put_selected(w, path, &st, err);
-    if (rule == RULE_TRACKED)
-        strv_take(&w->out->untracked, project_relative(t->plan->dir, path));
+    if (untracked)
+        leave_out_untracked(w, path, &st);
     return put_mount_point(w, path, err);
 }
 
@@ -516,12 +602,12 @@ int project_archive_make(struct project_tree *t, const char *path, struct projec
     SW_CLEANUP(sw_free_ptr) char *inside = resolve_inside(t->plan->dir, path);
     struct walk w = { .tree = t, .out = out, .root = path, .is_external = inside == NULL };
     const size_t n_entries = t->n_entries;
-    const char *submodule = project_nearest(&t->git.missing, path);
+    const char *submodule = project_nearest(&t->git->missing, path);
 
     if (submodule != NULL && access(path, F_OK) < 0 && rule_at(&w, path) != RULE_NONE)
         return refuse_absent(&w, submodule, PROJECT_MISSING_SUBMODULE, err);
-    for (size_t i = 0; i < t->git.sparse.n; i++) {
-        const char *absent = t->git.sparse.v[i];
+    for (size_t i = 0; i < t->git->sparse.n; i++) {
+        const char *absent = t->git->sparse.v[i];
 
         if (project_below(path, absent) != NULL && !is_never_sent(t, absent) &&
             rule_at(&w, absent) != RULE_NONE)
@@ -556,4 +642,6 @@ void project_archive_fini(struct project_archive *a)
     strv_fini(&a->special);
     strv_fini(&a->unsent);
     strv_fini(&a->private_files);
+    strv_fini(&a->recovery_keys);
+    strv_fini(&a->undecided);
 }

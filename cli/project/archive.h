@@ -12,13 +12,15 @@
 struct project_tree {
     /* Set by the caller. The lists have absolute paths, and are owned. */
     const struct project_plan *plan;
+    const struct project_git *git; /* of project_read_git() */
+    json_t *
+        links; /* borrowed: a path in @upload -> the target that it has if it is missing; or NULL */
     struct strv private_files;     /* have secrets, so a mount or --upload must name them */
     struct strv upload, no_upload; /* the options with these names */
     struct strv files; /* mounted single files; the caller adds those that only the cluster has */
     struct strv
         unsent; /* paths inside mounts whose deployed files stay; see SW_PROJECT_UID_UNSENT */
 
-    struct project_git git;
     struct strv sources;                 /* the mounted paths, sorted */
     struct strv mount_dirs, mount_files; /* mount points, which archives must have */
     size_t n_entries, len_bytes;         /* of all archives so far, without headers and padding */
@@ -35,15 +37,27 @@ struct project_archive {    /* {0} is empty */
     bool sends_private;     /* it has one of @private_files */
     bool withholds_private; /* it lacks one only because that is private */
     /* What was left out, as relative paths. */
-    struct strv untracked, special, unsent, private_files;
+    struct strv untracked, special, unsent, private_files, recovery_keys;
+    struct strv
+        undecided; /* absolute: untracked in a mount that has tracked files, and no option names it */
 };
 
 /** project_resolve() - @source without symbolic links if it then lies in the project's directory @dir,
  * so that two names of one directory get one volume; otherwise @source. Release with sw_free(). */
 char *project_resolve(const char *dir, const char *source);
 
-/** project_tree_read() - examine the mounts of t->plan. Return: 0; as project_git_list(). */
-[[nodiscard]] int project_tree_read(struct project_tree *t, struct sw_err *err);
+/** project_read_git() - before project_plan_apply(), ask Git about the mounts of @plan, and fill plan->uploads: those
+ * of the paths @upload that are untracked in a mount with tracked files, except the keys of @links.
+ * @out: zero. Return: 0; as project_git_list(). */
+[[nodiscard]] int project_read_git(struct project_plan *plan, const struct strv *upload,
+                                   const json_t *links, struct project_git *out,
+                                   struct sw_err *err);
+/** project_git_decides() - whether @path is strictly inside the nearest mount, and that has tracked files. */
+bool project_git_decides(const struct project_plan *plan, const struct project_git *git,
+                         const char *path);
+
+/** project_tree_read() - examine the mounts of t->plan. */
+void project_tree_read(struct project_tree *t);
 void project_tree_fini(struct project_tree *t);
 
 /** project_is_declined() - whether --no-upload applies to @path, unless a mount below that option has it. */

@@ -30,6 +30,8 @@ struct selection {
     const struct build_context *c;
     const struct strv *paths;
     bool mounts;
+    struct strv *
+        named; /* if it is set, @out has no limit and no ignore file applies, and this gets the paths that are a source */
     struct sw_ignore *ignore;
     struct strv *out;
 };
@@ -82,11 +84,16 @@ static void select_source(const struct selection *s, const struct instruction *i
     }
     if (sw_ignore_parse(&taken, &text, &ignored) < 0)
         return;
-    for (size_t i = 0; i < s->paths->n && s->out->n < SELECTED_MAX; i++) {
+    for (size_t i = 0; i < s->paths->n && (s->named != NULL || s->out->n < SELECTED_MAX); i++) {
         const char *rest = project_below(s->c->dir, s->paths->v[i]);
 
-        if (rest != NULL && *rest++ != '\0' && !sw_ignore_has(s->ignore, rest) &&
-            (sw_ignore_has(taken, rest) || project_below(s->paths->v[i], source) != NULL))
+        if (rest == NULL || *rest++ == '\0' || sw_ignore_has(s->ignore, rest))
+            continue;
+        if (s->named != NULL &&
+            (strcmp(s->paths->v[i], joined) == 0 || strcmp(s->paths->v[i], source) == 0))
+            strv_add(s->named, s->paths->v[i]);
+        else if (sw_ignore_has(taken, rest) ||
+                 (s->named == NULL && project_below(s->paths->v[i], source) != NULL))
             sw_strs_insert(s->out, s->paths->v[i]);
     }
     sw_ignore_free(taken);
@@ -225,7 +232,7 @@ int build_context_rules(const struct build_context *c, struct sw_ignore **out, s
 void build_context_select(const struct build_context *c, const struct strv *paths, bool mounts,
                           struct strv *out)
 {
-    struct selection s = { c, paths, mounts, NULL, out };
+    struct selection s = { .c = c, .paths = paths, .mounts = mounts, .out = out };
     SW_CLEANUP(pass_fini)
     struct pass p = { .build = c->build, .instruction = select_instruction, .arg = &s };
     struct sw_err ignored; /* the build reports it */
@@ -233,6 +240,22 @@ void build_context_select(const struct build_context *c, const struct strv *path
     if (paths->n > 0 && build_context_rules(c, &s.ignore, &ignored) == 0)
         (void)pass_run(&p);
     sw_ignore_free(s.ignore);
+}
+
+void build_context_select_unnamed(const struct build_context *c, const struct strv *paths,
+                                  struct strv *out)
+{
+    SW_CLEANUP(strv_fini) struct strv named = { 0 };
+    struct selection s = { .c = c, .paths = paths, .named = &named, .out = out };
+    SW_CLEANUP(pass_fini)
+    struct pass p = { .build = c->build, .instruction = select_instruction, .arg = &s };
+
+    if (paths->n > 0)
+        (void)pass_run(&p);
+    for (size_t i = 0; i < named.n; i++) {
+        if (strv_has(out, named.v[i]))
+            strv_remove(out, sw_strs_index(out, named.v[i]));
+    }
 }
 
 /* ---- images and folders ---------------------------------------------------------------------- */

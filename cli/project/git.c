@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/project/git.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdint.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "cli/project/path.h"
 #include "common/io/file.h"
 
+#define ARGUMENTS_MAX         32
 #define TIMEOUT_S             60
 #define SUBMODULE_MODE        "160000 "
 #define LFS_POINTER_BYTES_MAX 1024
@@ -32,18 +34,36 @@ static void on_error_line(void *arg, const char *line)
 }
 
 /* Return: as process_wait(). */
-static int run(struct project_git *g, const char *const *argv, struct sw_buf *out,
-               struct sw_err *err)
+static int run(struct project_git *g, const char *const *argv, const struct sw_buf *input,
+               struct sw_buf *out, struct sw_err *err)
 {
     SW_CLEANUP(process_fini) struct process p = PROCESS_INIT;
-    const struct process_io io = {
-        .output = out, .on_error_line = on_error_line, .arg = g, .timeout_s = TIMEOUT_S
-    };
+    const struct process_io io = { .input = input,
+                                   .output = out,
+                                   .on_error_line = on_error_line,
+                                   .arg = g,
+                                   .timeout_s = TIMEOUT_S };
     int r = process_start(&p, argv, (struct process_options){ 0 }, err);
 
     if (r == 0)
         r = process_wait(&p, &io, err);
     return r < 0 ? sw_err_wrap(err, "git") : r;
+}
+
+int project_git_ask(const char *dir, const char *const *arguments, const struct sw_buf *input,
+                    struct sw_buf *out, struct sw_err *err)
+{
+    const char *argv[ARGUMENTS_MAX] = { GIT_IN(dir) };
+    SW_CLEANUP(project_git_fini) struct project_git g = { 0 };
+    size_t n = 0;
+
+    while (argv[n] != nullptr)
+        n++;
+    for (; *arguments != nullptr; arguments++) {
+        assert(n + 1 < ARGUMENTS_MAX);
+        argv[n++] = *arguments;
+    }
+    return run(&g, argv, input, out, err);
 }
 
 char *project_git_commit(const char *dir)
@@ -53,7 +73,7 @@ char *project_git_commit(const char *dir)
     SW_CLEANUP(project_git_fini) struct project_git g = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
     struct sw_err ignored;
-    const char *text = run(&g, argv, &out, &ignored) == 0 ? sw_buf_str(&out) : "";
+    const char *text = run(&g, argv, NULL, &out, &ignored) == 0 ? sw_buf_str(&out) : "";
 
     return cli_strndup(text, strcspn(text, "\n"));
 }
@@ -77,6 +97,8 @@ static void add_tracked(struct project_git *g, const char *file, unsigned permis
         g->tracked = json_object();
     while ((slash = strrchr(path, '/')) != NULL && json_object_get(g->tracked, path) == NULL) {
         json_object_set_new_nocheck(g->tracked, path, json_integer(permissions));
+        if (strcmp(path, file) != 0)
+            strv_add(&g->directories, path);
         *slash = '\0';
     }
 }
@@ -136,10 +158,10 @@ int project_git_list(struct project_git *g, const char *path, struct sw_err *err
 
     if (strv_has(&g->listed, path))
         return 0;
-    r = run(g, locate, &git_dir, err);
+    r = run(g, locate, NULL, &git_dir, err);
     if (r != 0)
         return r < 0 ? r : 0;
-    r = run(g, ls, &list, err);
+    r = run(g, ls, NULL, &list, err);
     if (r > 0)
         return sw_err_set(err, SW_E_INTERNAL, "git ls-files failed in %s: %s", dir,
                           g->failure != NULL ? g->failure : "no message");
@@ -220,6 +242,7 @@ bool project_git_is_lfs_pointer(const char *path)
 void project_git_fini(struct project_git *g)
 {
     strv_fini(&g->sparse);
+    strv_fini(&g->directories);
     json_decref(g->tracked);
     json_decref(g->inodes);
     strv_fini(&g->listed);

@@ -21,17 +21,23 @@ struct project_git { /* {0} is empty */
     /* The tracked files and their parent directories: absolute path -> the read and write permissions
      * that the umask of its checkout allows. Keys need not be UTF-8. */
     json_t *tracked;
-    json_t *inodes;      /* "DEVICE:INODE" -> the key in @tracked */
-    struct strv listed;  /* the paths for which Git has answered */
-    struct strv missing; /* the submodules that are not checked out */
-    struct strv sparse;  /* the files that a sparse checkout has left out */
-    char *failure;       /* Git's first error other than "not a git repository"; or NULL */
+    struct strv directories; /* those among them */
+    json_t *inodes;          /* "DEVICE:INODE" -> the key in @tracked */
+    struct strv listed;      /* the paths for which Git has answered */
+    struct strv missing;     /* the submodules that are not checked out */
+    struct strv sparse;      /* the files that a sparse checkout has left out */
+    char *failure;           /* Git's first error other than "not a git repository"; or NULL */
 };
 
 /** project_git_list() - add what is tracked at or below @path, also in submodules.
  * Return: 0, also without Git or a repository; the errors of process_wait(); SW_E_INTERNAL if a
  * repository cannot be read. */
 [[nodiscard]] int project_git_list(struct project_git *g, const char *path, struct sw_err *err);
+/** project_git_ask() - run Git in @dir with the @arguments, which end with NULL, and append its output to @out.
+ * @input may be NULL. Return: its exit status; the errors of process_wait(). */
+[[nodiscard]] int project_git_ask(const char *dir, const char *const *arguments,
+                                  const struct sw_buf *input, struct sw_buf *out,
+                                  struct sw_err *err);
 /** project_git_commit() - HEAD of the repository of @dir, with "-dirty" if tracked files differ from it.
  * Return: release with sw_free(); "" if Git does not say. */
 char *project_git_commit(const char *dir);

@@ -26,6 +26,7 @@ void project_plan_fini(struct project_plan *p)
     strv_fini(&p->omitted);
     strv_fini(&p->imported);
     strv_fini(&p->copied);
+    strv_fini(&p->uploads);
     strv_fini(&p->notes);
 }
 
@@ -280,12 +281,12 @@ static bool is_covered(const struct project_mount *outer, const json_t *nested)
     return false;
 }
 
-static void add_nested(struct project_plan *p, struct project_mount outer)
+static void add_nested(struct project_plan *p, const struct strv *paths, struct project_mount outer)
 {
     json_auto_t *added = json_array();
 
-    for (size_t i = 0; i < p->volumes.n; i++) {
-        const char *rest = project_below(outer.path, p->volumes.v[i]);
+    for (size_t i = 0; i < paths->n; i++) {
+        const char *rest = project_below(outer.path, paths->v[i]);
         SW_CLEANUP(sw_free_ptr) char *target = NULL;
         json_auto_t *nested = NULL;
 
@@ -297,8 +298,8 @@ static void add_nested(struct project_plan *p, struct project_mount outer)
         if (is_covered(&outer, nested))
             continue;
         json_array_append(added, nested);
-        project_plan_add(p, (struct project_mount){ outer.spec, nested, outer.place,
-                                                    cli_strdup(p->volumes.v[i]) });
+        project_plan_add(
+            p, (struct project_mount){ outer.spec, nested, outer.place, cli_strdup(paths->v[i]) });
     }
     json_array_extend(js_get(outer.spec, PROJECT_MOUNTS), added);
 }
@@ -340,6 +341,7 @@ void project_plan_apply(struct project_plan *p, json_t *deployed, const json_t *
 {
     SW_CLEANUP(strv_fini) struct strv existing = { 0 };
     SW_CLEANUP(strv_fini) struct strv candidates = { 0 };
+    SW_CLEANUP(strv_fini) struct strv nested = { 0 };
 
     keep_bind_mounts(p, deployed);
     for (size_t i = 0; i < p->n_mounts; i++)
@@ -357,8 +359,14 @@ void project_plan_apply(struct project_plan *p, json_t *deployed, const json_t *
     }
     for (size_t i = 0; i < p->volumes.n; i++)
         classify_volume(p, &existing, p->volumes.v[i]);
+    for (size_t i = 0; i < p->volumes.n; i++)
+        strv_add(&nested, p->volumes.v[i]);
+    for (size_t i = 0; i < p->uploads.n; i++) {
+        if (!strv_has(&nested, p->uploads.v[i]))
+            strv_add(&nested, p->uploads.v[i]);
+    }
     for (size_t i = 0, n = p->n_mounts; i < n; i++)
-        add_nested(p, p->mounts[i]);
+        add_nested(p, &nested, p->mounts[i]);
     for (size_t i = 0; i < p->n_mounts; i++)
         rewrite(p, &p->mounts[i]);
 }

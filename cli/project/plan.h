@@ -15,12 +15,14 @@ struct project_mount {
     char *path;        /* its source on this machine */
 };
 
-struct project_plan { /* set the first five members, and zero the rest */
+struct project_plan { /* set the first six members, and zero the rest */
     const char *stack;
     const char *dir;      /* of the project */
     struct strv omitted;  /* owned: the deployed services that are not being deployed again */
     struct strv imported; /* owned: the paths that will have data before the first task */
     struct strv copied;   /* owned: likewise, from the volumes of another stack */
+    struct strv
+        uploads; /* owned: the untracked paths inside mounts that get their own; see project_read_git() */
     struct project_mount *mounts;
     size_t n_mounts;
     struct strv volumes;    /* the paths that have a named volume */

@@ -7,6 +7,7 @@
 #include "common/base/bytes.h"
 #include "common/base/macro.h"
 #include "common/json/member.h"
+#include "common/rules/recovery_key.h"
 
 #define S3   SW_BIT(BACKUP_S3)
 #define SFTP SW_BIT(BACKUP_SFTP)
@@ -201,9 +202,10 @@ static void format_variable(const char *name, const char *value, struct sw_buf *
 
 void backup_key_format(const json_t *key, struct sw_buf *out)
 {
-    sw_buf_puts(out, "# Recovery key of a swarm cluster. It gives access to all data and secrets "
-                     "in the backups.\n"
-                     "# Use it with: swarm snapshot restore --key-file FILE\n");
+    sw_buf_puts(out,
+                SW_RECOVERY_KEY_HEADING " It gives access to all data and secrets "
+                                        "in the backups.\n"
+                                        "# Use it with: swarm snapshot restore --key-file FILE\n");
     for (size_t i = 0; i < SW_ARRAY_LEN(variables); i++) {
         const char *value = sw_json_text(key, variables[i].name);
 

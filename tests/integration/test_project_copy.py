@@ -165,7 +165,8 @@ def test_imported_data_is_copied_and_neither_replaced_by_local_files_nor_joined_
     await_data(lab, "site.app", "site.html")
     deploy(lab, tmp_path, "--no-upload=./html", "site")
     for options in ["--data-from=site"], []:
-        said = deploy(lab, tmp_path, *options, "preview").output
+        said = deploy(lab, tmp_path, *options, *["--no-upload=app/master.key", "--no-upload=app/seed"] * len(options),
+                      "preview").output
         assert "Not copied" not in said
         assert re.findall(r"--upload (\S+), including any keys", said) == ["./app/seed"] * len(options), said
         assert [seen(lab, "preview_web", path).read_text() for path in written] == ["production"] * 4

@@ -160,7 +160,7 @@ def test_folder_keeps_owners_modes_links_and_times_through_later_deploys_and_a_r
 
     first = lab.running("shop_db")[0]["ID"]
     write(data, {"rows": "laptop", "new": "laptop"})
-    assert "./data: not sent" in swarm(lab, "deploy", "shop", cwd=tmp_path).stdout
+    assert "No changes." in swarm(lab, "deploy", "shop", cwd=tmp_path).stdout
     assert lab.running("shop_db")[0]["ID"] == first
     write(tmp_path, compose(db=service("./data:/data", on="==node2", environment=["V=2"])))
     swarm(lab, "deploy", "shop", cwd=tmp_path)

@@ -49,7 +49,7 @@ def test_names_line_ends_modes_and_links_arrive_unchanged(lab, tmp_path):
                     "größe 1/a b.txt": "x\r\n", f"größe 1/{long_name}": large})
     (folder / "key").chmod(0o600)
     (folder / "link").symlink_to("../outside")
-    swarm(lab, "deploy", "names", cwd=folder)
+    swarm(lab, "deploy", "--upload", "link", "names", cwd=folder)
     assert file_of(lab, "names_a", "/my dir/a b.txt").read_bytes() == b"x\r\n"
     assert file_of(lab, "names_a", f"/my dir/{long_name}").read_bytes() == large
     assert file_of(lab, "names_a", "/key").stat().st_mode == 0o100600
@@ -72,10 +72,11 @@ def test_files_that_this_machine_does_not_have_are_not_removed(lab, tmp_path):
     deploy("--upload", "conf")
     tasks = wait_content(lab, "plain_a", "/conf/a", "1")
     commit(tmp_path, {"README": ""})
-    assert "./conf: unchanged, 1 file" in deploy()
+    assert "./conf: unchanged, 1 file" in deploy("--dry-run")
     assert "were sent with --upload" in deploy("--forget", "upload", fails=True)
     (tmp_path / "key").unlink()
-    assert "./key: not found here, so the deployed files stay" in deploy("--no-upload", "conf")
+    assert "./key: not found here, so the deployed files stay" in deploy("--no-upload", "conf", "--dry-run")
+    assert "./key" not in deploy("--no-upload", "conf")
     assert wait_content(lab, "plain_a", "/key", "k") == tasks
     (tmp_path / "conf/a").unlink()
     deploy("--upload", "conf")
@@ -190,10 +191,10 @@ def test_three_versions_decide_about_a_file(lab, tmp_path):
 def test_a_clone_removes_deployed_keys_only_on_request(lab, tmp_path, tracked):
     commit(tmp_path, {**compose(a=["./keys:/keys:ro"]), f"keys/{tracked}": ""})
     write(tmp_path, {"keys/key": "k"})
-    swarm(lab, "deploy", "emptied", cwd=tmp_path)
+    swarm(lab, "deploy", "--upload", "keys/key", "emptied", cwd=tmp_path)
     (tmp_path / "keys/key").unlink()
-    assert "Pass --no-upload ./keys to keep" in swarm(lab, "deploy", "emptied", cwd=tmp_path, fails=True).stderr
-    swarm(lab, "deploy", "--upload", "keys", "emptied", cwd=tmp_path)
+    assert "No changes." in swarm(lab, "deploy", "--dry-run", "emptied", cwd=tmp_path).stdout
+    swarm(lab, "deploy", "--no-upload", "keys/key", "emptied", cwd=tmp_path)
     assert not file_of(lab, "emptied_a", "/keys/key").exists()
     swarm(lab, "stack", "rm", "--detach=false", "emptied")
 
@@ -213,9 +214,10 @@ def test_a_build_copies_variables_and_secrets_only_by_name(lab, tmp_path):
     write(tmp_path, {".env": "B=1", "stage.env": "B=2", "conf/key": "k"})
     for options in (["--dry-run"], []):
         said = deploy(*options, fails=True)
-        assert "./.dockerignore:\n    .env\n    .git\n    conf/key\n    stage.env\n  Other" in said
+        assert "./.dockerignore:\n    .env\n    .git\n    conf\n    stage.env\n" in said
     assert not any(objects(lab, "built", kind) for kind in ("secrets", "services", "networks"))
     write(tmp_path, {".dockerignore": ".env\n.git\nconf\n"})
+    git(tmp_path, "add", ".dockerignore")
     deploy("--upload", "stage.env")
     assert sorted(os.listdir(file_of(lab, "built_site", "/www"))) == [
         ".dockerignore", "Dockerfile", "app.env", "compose.yaml", "stage.env"]
@@ -456,8 +458,8 @@ def test_data_of_a_service_in_an_inactive_profile_is_left_out(lab, tmp_path):
     text = compose(a=[".:/all:ro"], db=["./data:/data"])["compose.yaml"]
     commit(tmp_path, {"compose.yaml": text + "    profiles: [development]\r\n"})
     write(tmp_path, {"data/rows": "rows"})
-    output = swarm(lab, "deploy", "--dry-run", "profiles", cwd=tmp_path).stdout
-    assert ".: 1 file\n  left out (not tracked by Git): ./data\n" in output
+    output = swarm(lab, "deploy", "--dry-run", "profiles", cwd=tmp_path, fails=True).output
+    assert ".: 1 file\n" in output and "does not track:\n    ./data/\n" in output
 
 
 def test_100000_files_are_left_out_or_refused_quickly(lab, tmp_path):
@@ -469,7 +471,10 @@ def test_100000_files_are_left_out_or_refused_quickly(lab, tmp_path):
         os.link(f"{tmp_path}/data/{i % 10}", f"{tmp_path}/data/{i}")
     assert "without Git" in deploy(fails=True)
     commit(tmp_path, {"data/conf": ""})
-    assert "and 99995 more" in deploy()
+    assert "and 99970 more" in deploy(fails=True)
+    commit(tmp_path, {".gitignore": "[0-9]*\n"})
+    assert "and 99997 more like them" in deploy(fails=True)
+    git(tmp_path, "rm", "-q", "data/conf")
     write(tmp_path, compose(a=["./data:/data:ro"]))
     assert "./data: the project's mounts have more than 50000 files" in deploy(fails=True)
     shutil.rmtree(tmp_path / "data")

@@ -178,18 +178,19 @@ def test_existing_data_is_imported_before_or_after_the_first_deploy(lab, tmp_pat
     write(tmp_path, {"data/rows": "1", "data/files/a": "2", "app.db": "3"})
     os.chown(tmp_path / "data", 70, 70)
     (tmp_path / "data").chmod(0o700)
-    deploy = ("deploy", "--no-upload", "app.db", "old")
+    local = ("--no-upload", "data/rows", "--no-upload", "data/files")
+    deploy = ("deploy", *local, "--no-upload", "app.db", "old")
     names = dict(re.findall(r"^(\S+):.*volume (\S+)\)$", swarm(lab, *deploy, "--dry-run", cwd=tmp_path).stdout, re.M))
     load("-C data .", "node2/old.data")
     load("app.db", "node2/" + names["./app.db"])
     wait_for("the report", lambda: "old.app.db" in str(lab.api("GET", "/nodes/volumes/copies?unrecorded=old.")))
     write(tmp_path, {"app.db": "4"})
-    assert "--no-upload ./app.db" in swarm(lab, "deploy", "old", cwd=tmp_path, fails=True).stderr
+    assert "--no-upload ./app.db" in swarm(lab, "deploy", *local, "old", cwd=tmp_path, fails=True).stderr
     assert "kept aside" not in swarm(lab, *deploy, cwd=tmp_path).stderr
     assert shell(lab, "old_web", "cd /data; cat conf rows files/a /app.db; stat -c ' %u %a' .") == "c123 70 700"
 
     write(tmp_path, compose("./data:/data"))
-    swarm(lab, "deploy", "later", cwd=tmp_path)
+    swarm(lab, "deploy", *local, "later", cwd=tmp_path)
     load("-C data .", "--replace --force later.data")
     wait_content(lab, "later_web", "/data/rows", "1")
 

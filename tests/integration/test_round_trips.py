@@ -138,7 +138,7 @@ def test_files_are_compared_without_sending_them_and_their_upload_shows_progress
     first = swarm(lab, "deploy", "files", cwd=tmp_path, node=NODE).stdout
     assert "Sending files: 0B of 3MB\n" in first and "Sending files: 3MB of 3MB\n" in first
     same = count(lab, tmp_path, "deploy", "files")
-    assert "conf0: unchanged" in same.output and same.round_trips == 7 and same.sent_bytes < 100_000
+    assert "No changes." in same.output and same.round_trips == 7 and same.sent_bytes < 100_000
     write(tmp_path, {"conf0/text": content[:-1] + bytes([content[-1] ^ 1])})
     changed = swarm(lab, "deploy", "--quiet", "files", cwd=tmp_path, node=NODE).stdout
     assert "conf0: changed" in changed and "Sending files" not in changed

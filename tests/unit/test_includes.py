@@ -30,7 +30,7 @@ LAYERS = {
     "common/pax": ["common/base"],
     "common/yaml": ["common/base"],
     "common/dockerfile": ["common/base"],
-    "common/backup": ["common/base", "common/json", "common/rules/calendar", "proto"],
+    "common/backup": ["common/base", "common/json", "common/rules", "common/rules/calendar", "proto"],
     "common/log": ["common/base"],
     "common/conf": ["common/base"],
     "common/confine": ["common/base"],

@@ -40,6 +40,7 @@ void build_graph_free(struct build_graph *g)
         json_decref(n->uses);
         json_decref(n->settings);
         json_decref(n->needs);
+        json_decref(n->omitted);
         json_decref(n->files);
         json_decref(n->image);
         sw_free(n->key);

@@ -20,6 +20,8 @@ struct build_node {
     json_t *settings;    /* @build without what cannot affect the image */
     json_t *needs;       /* a tag of another node -> where it is named */
 
+    json_t *omitted; /* the set of the untracked paths that its contexts leave out; or NULL */
+
     /* Of build_reuse(). */
     json_t *files; /* the digests that solve_request.sent may have; NULL if there is no key */
     char *key;     /* the digest of @settings and @files; NULL if the image must always be built */

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/deploy/build/images.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "cli/client/concurrent/prefetch.h"
 #include "cli/cmd/service/service.h"
+#include "cli/project/path.h"
 #include "cli/spec/imageref.h"
 #include "cli/spec/platform.h"
 #include "common/rules/service/project_labels.h"
@@ -51,6 +53,24 @@ void images_fini(struct deploy_images *images)
 {
     json_decref(images->resolved);
     json_decref(images->own_tags);
+}
+
+void images_omit(struct deploy_images *images, const struct deploy_contexts *contexts)
+{
+    for (size_t i = 0; i < contexts->n; i++) {
+        const struct deploy_context *c = &contexts->v[i];
+        struct build_node *node = &images->builds->v[c->node];
+
+        assert(!images->builds->is_reading);
+        if (node->omitted == NULL)
+            node->omitted = json_object();
+        for (size_t k = 0; k < c->omitted.n; k++) {
+            SW_CLEANUP(sw_free_ptr)
+            char *path = project_join(c->given, project_below(c->dir, c->omitted.v[k]));
+
+            json_object_set_new_nocheck(node->omitted, path, json_true());
+        }
+    }
 }
 
 int images_keep(struct deploy_images *images, struct sw_err *err)

@@ -7,6 +7,7 @@
 #define SWARM_CLI_DEPLOY_BUILD_IMAGES_H
 
 #include "cli/deploy/build/graph.h"
+#include "cli/deploy/select/contexts.h"
 
 struct deploy_images {
     const struct deploy_command *command;
@@ -24,6 +25,8 @@ void images_init(struct deploy_images *images, const struct deploy_source *sourc
                  const struct deploy_cluster *cluster);
 void images_fini(struct deploy_images *images);
 
+/** images_omit() - before any file of a build is read, leave out what @contexts say. */
+void images_omit(struct deploy_images *images, const struct deploy_contexts *contexts);
 /** images_prefetch_tags() - announce the requests of images_read_tags(). They need only the stack's record. */
 void images_prefetch_tags(const struct deploy_images *images);
 /** images_read_tags() - find the images of the files that "swarm tag", "build" or "load" has given their tags.

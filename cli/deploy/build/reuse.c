@@ -35,7 +35,8 @@ static bool add_folder(const struct build_graph *g, struct build_node *n, const 
 
     cmd_append_texts(&paths, js_get(folder, "paths"));
     if (*c.dir == '/' && build_context_rules(&c, &rules, &ignored) == 0)
-        digest = listing_digest(c.dir, &paths, rules, g->sums, &g->stop);
+        digest = listing_digest(c.dir, &paths, rules,
+                                &(struct listing_omissions){ n->omitted, g->sums, NULL }, &g->stop);
     sw_ignore_free(rules);
     if (digest != NULL)
         js_append_str(n->files, digest);

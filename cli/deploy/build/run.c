@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/buildkit/listing.h"
 #include "cli/client/failover.h"
 #include "cli/cmd/builder/build_session.h"
 #include "cli/cmd/compose/compose.h"
@@ -21,6 +22,8 @@ struct run {
     struct build_job job;
     struct build_node *node;
     char *shared_key;
+    struct listing_omissions omit;
+    struct strv recovery_keys;
     bool started;
 };
 
@@ -40,6 +43,7 @@ static void runs_fini(struct runs *all)
     for (size_t i = 0; i < all->n; i++) {
         build_job_fini(&all->v[i].job);
         sw_free(all->v[i].shared_key);
+        strv_fini(&all->v[i].recovery_keys);
     }
     sw_free(all->v);
 }
@@ -156,6 +160,8 @@ static int start(struct runs *all, struct run *r, struct sw_err *err)
     o->name = all->n > 1 ? r->node->service + strlen(all->command->stack) + 1 : NULL;
     json_decref(o->sums);
     o->sums = json_incref(all->g->sums);
+    r->omit = (struct listing_omissions){ r->node->omitted, o->sums, &r->recovery_keys };
+    o->omit = all->command->mode->speaks_as_docker ? NULL : &r->omit;
     return solver_start(all->solver, all->cluster->client, o, err) < 0
                ? sw_err_wrap(err, "failed to build")
                : 0;
@@ -201,6 +207,11 @@ static int wait_for_one(struct runs *all, struct sw_err *err)
     while (&r->job.request != o)
         r++;
     n = r->node;
+    for (size_t i = 0; i < r->recovery_keys.n; i++)
+        compose_warn(
+            &stack_world,
+            "%s is a recovery key, so the build has not got it; move it out of the project",
+            stack_shown_path(r->recovery_keys.v[i]));
     if (status < 0) {
         (void)sw_err_wrap(err, "failed to build");
         return deploy_place_error(all->command, "service", n->service, err);

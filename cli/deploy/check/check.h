@@ -5,15 +5,16 @@
 
 #include "cli/deploy/data/import.h"
 #include "cli/deploy/plan/plan.h"
+#include "cli/deploy/select/contexts.h"
 
 /* Functions that take @err return 0 or an error of the client. */
 
 /** check_shared() - warn of what another stack uses too. It refuses an object that cannot be shared, and a missing
  * external volume. */
 void check_shared(const struct deploy_plan *p, const struct deploy_imports *imports);
-/** check_inputs() - refuse the builds, configs and secrets that would use private files or an incomplete checkout.
- * Return: also as project_git_list(). */
-[[nodiscard]] int check_inputs(const struct deploy_source *s, struct sw_err *err);
+/** check_inputs() - refuse the builds, configs and secrets that would use private files or an incomplete checkout. */
+void check_inputs(const struct deploy_source *s, const struct deploy_choices *choices,
+                  const struct deploy_contexts *contexts);
 /** check_conflicts() - refuse the changes of networks, volumes and service modes that cannot be
  * applied, and warn of the keys that take effect in an existing service for the first time. */
 [[nodiscard]] int check_conflicts(const struct deploy_plan *p, struct sw_err *err);

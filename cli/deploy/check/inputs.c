@@ -7,23 +7,17 @@
 
 #include "cli/base/base64.h"
 #include "cli/base/text.h"
-#include "cli/deploy/build/graph.h"
 #include "cli/deploy/check/check.h"
-#include "cli/deploy/read/inputs.h"
 #include "cli/project/archive.h"
 #include "cli/project/build_inputs.h"
 
-static bool is_uploaded(const struct deploy_source *s, const char *path)
+static bool is_asked_about(const struct deploy_contexts *all, const char *path)
 {
-    const struct strv *given = args_list(s->command->args, "upload");
-    bool found = false;
-
-    for (size_t i = 0; i < given->n; i++) {
-        SW_CLEANUP(sw_free_ptr) char *named = inputs_path(s->dir, given->v[i]);
-
-        found |= strcmp(named, path) == 0;
+    for (size_t i = 0; i < all->open.n; i++) {
+        if (project_below(all->open.v[i].path, path) != NULL)
+            return true;
     }
-    return found;
+    return false;
 }
 
 static char *shown(const struct deploy_source *s, const char *path)
@@ -33,21 +27,16 @@ static char *shown(const struct deploy_source *s, const char *path)
 
 /* The refusals name no service, so that those with one context share them. */
 static void check_private(const struct deploy_source *s, const struct build_context *c,
-                          const char *ignore_file)
+                          const char *ignore_file, struct strv *paths)
 {
     SW_CLEANUP(sw_free_ptr) char *git = project_join(c->dir, ".git");
     SW_CLEANUP(sw_buf_fini) struct sw_buf lines = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf options = SW_BUF_INIT;
-    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
     SW_CLEANUP(strv_fini) struct strv copied = { 0 };
 
-    for (size_t i = 0; i < s->project.private_files.n; i++) {
-        if (!is_uploaded(s, s->project.private_files.v[i]))
-            strv_add(&paths, s->project.private_files.v[i]);
-    }
-    if (paths.n > 0 && access(git, F_OK) == 0)
-        strv_add(&paths, git);
-    build_context_select(c, &paths, false, &copied);
+    if (paths->n > 0 && access(git, F_OK) == 0)
+        strv_add(paths, git);
+    build_context_select(c, paths, false, &copied);
     for (size_t i = 0; i < copied.n; i++) {
         SW_CLEANUP(sw_free_ptr) char *relative = shown(s, copied.v[i]);
         SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(relative);
@@ -80,33 +69,32 @@ static void check_absent(const struct deploy_source *s, const struct build_conte
     }
 }
 
-static int check_context(const struct deploy_source *s, const json_t *build, const char *name,
-                         const char *where, struct sw_err *err)
+static void check_context(const struct deploy_source *s, const struct deploy_choices *choices,
+                          const struct deploy_contexts *all, const struct deploy_context *c)
 {
-    SW_CLEANUP(sw_free_ptr)
-    char *dir = s->command->mode->is_project ? inputs_path(s->dir, where) : cli_strdup(where);
-    const struct build_context c = { build, name, dir };
-    SW_CLEANUP(sw_free_ptr) char *file = build_context_ignore_file(&c);
+    SW_CLEANUP(sw_free_ptr) char *file = build_context_ignore_file(&c->build);
     SW_CLEANUP(sw_free_ptr) char *ignore_file = shown(s, file);
-    SW_CLEANUP(project_git_fini) struct project_git git = { 0 };
+    SW_CLEANUP(strv_fini) struct strv private_files = { 0 };
     SW_CLEANUP(strv_fini) struct strv pointers = { 0 };
     const json_t *value;
     const char *path;
 
-    if (*where != '/')
-        return 0;
-    check_private(s, &c, ignore_file);
-    if (project_git_list(&git, dir, err) < 0)
-        return err->code;
-    json_object_foreach(git.tracked, path, value)
+    for (size_t i = 0; i < s->project.private_files.n; i++) {
+        path = s->project.private_files.v[i];
+        if (!strv_has(&choices->upload, path) && project_nearest(&c->omitted, path) == NULL &&
+            !is_asked_about(all, path))
+            strv_add(&private_files, path);
+    }
+    check_private(s, &c->build, ignore_file, &private_files);
+    json_object_foreach(all->git.tracked, path, value)
     {
-        if (project_git_is_lfs_pointer(path) && !is_uploaded(s, path))
+        if (project_below(c->dir, path) != NULL && project_git_is_lfs_pointer(path) &&
+            !strv_has(&choices->upload, path))
             strv_add(&pointers, path);
     }
-    check_absent(s, &c, ignore_file, &pointers, PROJECT_LFS_POINTER);
-    check_absent(s, &c, ignore_file, &git.sparse, PROJECT_SPARSE_FILE);
-    check_absent(s, &c, ignore_file, &git.missing, PROJECT_MISSING_SUBMODULE);
-    return 0;
+    check_absent(s, &c->build, ignore_file, &pointers, PROJECT_LFS_POINTER);
+    check_absent(s, &c->build, ignore_file, &all->git.sparse, PROJECT_SPARSE_FILE);
+    check_absent(s, &c->build, ignore_file, &all->git.missing, PROJECT_MISSING_SUBMODULE);
 }
 
 static void check_contents(const struct deploy_source *s, const char *section, const char *kind)
@@ -124,23 +112,11 @@ static void check_contents(const struct deploy_source *s, const char *section, c
     }
 }
 
-int check_inputs(const struct deploy_source *s, struct sw_err *err)
+void check_inputs(const struct deploy_source *s, const struct deploy_choices *choices,
+                  const struct deploy_contexts *contexts)
 {
-    const json_t *where;
-    const char *name;
-
     check_contents(s, "configs", "config");
     check_contents(s, "secrets", "secret");
-    for (size_t i = 0; s->builds != NULL && i < s->builds->n; i++) {
-        const json_t *build = js_get(s->builds->v[i].build, "build");
-
-        if (check_context(s, build, "", js_str(build, "context"), err) < 0)
-            return err->code;
-        json_object_foreach(js_get(build, "additional_contexts"), name, where)
-        {
-            if (check_context(s, build, name, js_text(where), err) < 0)
-                return err->code;
-        }
-    }
-    return 0;
+    for (size_t i = 0; i < contexts->n; i++)
+        check_context(s, choices, contexts, &contexts->v[i]);
 }

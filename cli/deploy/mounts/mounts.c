@@ -111,7 +111,8 @@ static void add_inactive_writable(const struct deploy_source *source, struct pro
 }
 
 int mounts_place(const struct deploy_source *source, const struct deploy_cluster *cluster,
-                 struct deploy_mounts *m, struct deploy_imports *imports, struct sw_err *err)
+                 const struct deploy_choices *choices, struct deploy_mounts *m,
+                 struct deploy_imports *imports, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *url = copies_url(source->command->stack);
     struct project_plan *plan = &m->plan;
@@ -119,6 +120,7 @@ int mounts_place(const struct deploy_source *source, const struct deploy_cluster
     *m = (struct deploy_mounts){ .command = source->command,
                                  .source = source,
                                  .cluster = cluster,
+                                 .choices = choices,
                                  .services = json_deep_copy(source->services),
                                  .relative = json_deep_copy(source->relative),
                                  .plan = { .stack = source->command->stack, .dir = source->dir } };
@@ -128,7 +130,8 @@ int mounts_place(const struct deploy_source *source, const struct deploy_cluster
     if (plan->n_mounts == 0)
         return 0;
     if ((cli_get(m->command->cli, url, &m->copies, err) < 0 && err->code != SW_E_NOT_FOUND) ||
-        copy_read(m, err) < 0)
+        copy_read(m, err) < 0 ||
+        project_read_git(plan, &choices->upload, choices->links, &m->git, err) < 0)
         return err->code;
     project_plan_apply(plan, cluster->services, m->copies);
     imports_relate(source, plan, imports);
@@ -144,6 +147,7 @@ int mounts_place(const struct deploy_source *source, const struct deploy_cluster
 void mounts_fini(struct deploy_mounts *m)
 {
     project_plan_fini(&m->plan);
+    project_git_fini(&m->git);
     json_decref(m->services);
     json_decref(m->relative);
     json_decref(m->copies);

@@ -81,12 +81,37 @@ static void omit_foreign_networks(struct deploy_plan *p)
     }
 }
 
+static void remember_choices(const struct deploy_mounts *m, const struct deploy_files *files,
+                             json_t *inputs)
+{
+    const char *path;
+    json_t *target;
+
+    js_del(inputs, "Ignored");
+    js_del(inputs, "Links");
+    for (size_t i = 0; i < m->choices->patterns.n; i++)
+        js_append_str(js_arr(inputs, "Ignored"), m->choices->patterns.v[i]);
+    for (size_t i = 0; i < files->by_pattern.n; i++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *relative = project_relative(m->source->dir, files->by_pattern.v[i]);
+
+        json_object_del(js_get(inputs, "Uploads"), relative);
+    }
+    json_object_foreach(m->choices->links, path, target)
+    {
+        SW_CLEANUP(sw_free_ptr) char *relative = project_relative(m->source->dir, path);
+
+        json_object_set(js_obj(inputs, "Links"), relative, target);
+    }
+}
+
 static json_t *inputs_to_remember(const struct deploy_mounts *m, const struct deploy_files *files,
                                   const struct deploy_imports *imports)
 {
     json_t *inputs = json_deep_copy(m->source->project.inputs);
     json_t *uploads = js_obj(inputs, "Uploads");
 
+    remember_choices(m, files, inputs);
     for (size_t i = 0; i < imports->n; i++) {
         if (imports->v[i].path != nullptr)
             json_object_set_new(uploads, imports->v[i].shown, json_false());

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * inputs.c - the options of "swarm deploy" that a stack remembers. The leader stores them as
  *
- *   {"Directory": path, "Files": [path], "EnvFiles": [path], "Profiles": [name], "Uploads": {path: bool}}
+ *   {"Directory": path, "Files": [path], "EnvFiles": [path], "Profiles": [name], "Uploads": {path: bool},
+ *    "Ignored": ["FILE:PATTERN" whose paths are left out], "Links": {uploaded path: its target}}
  *
  * "Directory" is the project directory, relative to the one that the command takes without options. The other
  * paths are relative to it, so they hold in every clone. Clusters store this format.
@@ -137,16 +138,20 @@ static void recall_uploads(const struct recall *r, const char *base)
     json_t *is_sent;
 
     for (size_t sent = 2; sent-- > 0;) { /* --no-upload wins */
-        SW_CLEANUP(strv_fini) struct strv paths = { 0 };
+        const struct strv *given = args_list(r->command->typed, names[sent]);
 
-        inputs_paths(r->dir, r->command->typed, names[sent], &paths);
-        for (size_t i = 0; i < paths.n; i++)
-            json_object_set_new(uploads, paths.v[i], json_boolean(sent));
+        for (size_t i = 0; i < given->n; i++) {
+            SW_CLEANUP(sw_free_ptr) char *path = inputs_entry(r->dir, given->v[i]);
+
+            json_object_set_new(uploads, path, json_boolean(sent));
+        }
     }
+    json_object_set(r->out->inputs, "Ignored", remembered(r, "upload", "Ignored"));
+    json_object_set(r->out->inputs, "Links", remembered(r, "upload", "Links"));
     json_object_foreach(remembered(r, "upload", "Uploads"), earlier, is_sent)
     {
         SW_CLEANUP(sw_free_ptr) char *joined = project_join(base, earlier);
-        SW_CLEANUP(sw_free_ptr) char *path = inputs_path(r->dir, joined);
+        SW_CLEANUP(sw_free_ptr) char *path = inputs_entry(r->dir, joined);
 
         if (json_object_get(uploads, path) != NULL)
             continue;
@@ -225,10 +230,14 @@ char *inputs_path(const char *dir, const char *given)
     return project_resolve(dir, joined);
 }
 
-void inputs_paths(const char *dir, const struct args *args, const char *option, struct strv *out)
+char *inputs_entry(const char *dir, const char *given)
 {
-    const struct strv *given = args_list(args, option);
+    SW_CLEANUP(sw_free_ptr) char *joined = project_join(*given == '/' ? "/" : dir, given);
+    SW_CLEANUP(sw_free_ptr) char *above = project_join(joined, "..");
+    SW_CLEANUP(sw_free_ptr) char *parent = project_resolve(dir, above);
+    struct stat st;
 
-    for (size_t i = 0; i < given->n; i++)
-        strv_take(out, inputs_path(dir, given->v[i]));
+    return lstat(joined, &st) == 0 && S_ISLNK(st.st_mode) && strcmp(joined, dir) != 0
+               ? project_join(parent, project_below(above, joined))
+               : project_resolve(dir, joined);
 }

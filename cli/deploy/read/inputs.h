@@ -21,10 +21,10 @@ json_t *inputs_relate(const struct deploy_recalled *r, const char *dir);
 /** inputs_check_forget() - an option.check for --forget. */
 [[nodiscard]] int inputs_check_forget(const char *value, struct sw_err *err);
 
-/** inputs_path() - the absolute path for a value of --upload or --no-upload in the project @dir.
+/** inputs_path() - the absolute path for the path @given of the project in @dir; see project_resolve().
  * Release with sw_free(). */
 char *inputs_path(const char *dir, const char *given);
-/** inputs_paths() - append those paths for each such @option in @args to @out. */
-void inputs_paths(const char *dir, const struct args *args, const char *option, struct strv *out);
+/** inputs_entry() - the same, but if @given itself is a symbolic link, that is not followed. */
+char *inputs_entry(const char *dir, const char *given);
 
 #endif

@@ -7,7 +7,7 @@
 
 #include "cli/base/text.h"
 #include "cli/client/digest.h"
-#include "cli/deploy/read/inputs.h"
+#include "cli/deploy/read/uploads.h"
 #include "common/base/macro.h"
 #include "common/project/chunks.h"
 #include "common/rules/service/project_files.h"
@@ -166,7 +166,11 @@ static bool names_file_in(const struct strv *named, const struct project_mount *
 /* Whether later deploys need the --upload of @path to send it at all. */
 static bool is_sent_by_option(const struct project_tree *t, const char *path)
 {
-    return project_git_find(&t->git, path) == nullptr && !strv_has(&t->sources, path) &&
+    const char *upload = project_nearest(&t->plan->uploads, path);
+
+    if (upload != nullptr)
+        return strcmp(upload, path) == 0;
+    return project_git_find(t->git, path) == nullptr && !strv_has(&t->sources, path) &&
            access(path, F_OK) == 0;
 }
 
@@ -182,7 +186,7 @@ bool data_check(const struct deploy_mounts *m, const struct project_tree *t,
     const json_t *copy, *each;
     size_t i, k;
 
-    inputs_paths(m->source->dir, m->command->typed, "upload", &named);
+    uploads_typed(m->source, "upload", &named);
     /* A node may have left out a file of the deployed archive, which --upload now asks for. */
     if (!is_changed && !names_file_in(&named, mount))
         return false;

@@ -6,10 +6,11 @@
 #include <unistd.h>
 
 #include "cli/base/text.h"
-#include "cli/deploy/read/inputs.h"
+#include "cli/deploy/read/uploads.h"
 #include "cli/deploy/select/data.h"
 #include "cli/deploy/select/parts.h"
 #include "cli/project/archive.h"
+#include "cli/project/untracked.h"
 #include "cli/render/escape.h"
 #include "common/base/macro.h"
 #include "common/rules/service/project_files.h"
@@ -21,36 +22,63 @@
 
 #define NAMED_MAX 5 /* of the paths that are left out of one mount */
 
-static void read_option(const struct deploy_mounts *m, const struct project_tree *tree,
-                        const char *option, struct strv *paths)
+static bool concerns_mounts(const struct project_tree *t, const char *path)
 {
-    const struct strv *given = args_list(m->command->args, option);
+    return project_nearest(&t->sources, path) != NULL || project_contains_any(path, &t->sources);
+}
 
-    for (size_t i = 0; i < given->n; i++) {
-        SW_CLEANUP(sw_free_ptr) char *path = inputs_path(m->source->dir, given->v[i]);
-        const bool for_build =
-            strcmp(option, "upload") == 0 &&
-            (strv_has(&m->source->project.private_files, path) || project_git_is_lfs_pointer(path));
-        const bool applies =
-            *given->v[i] != '\0' && /* an unset variable must not mean the whole project */
-            (for_build || project_nearest(&tree->sources, path) != NULL ||
-             project_contains_any(path, &tree->sources));
-        const bool is_remembered = !strv_has(args_list(m->command->typed, option), given->v[i]);
+static void check_typed(const struct deploy_mounts *m, const struct deploy_contexts *contexts,
+                        const struct project_tree *t, const char *option)
+{
+    const struct strv *given = args_list(m->command->typed, option);
+
+    /* Without either, a script may pass the option for the sake of another profile. */
+    for (size_t i = 0; i < given->n && t->sources.n + contexts->n > 0; i++) {
+        SW_CLEANUP(sw_free_ptr) char *path = uploads_path(m->source, given->v[i]);
+
+        if (*given->v[i] == '\0' || !(concerns_mounts(t, path) || contexts_have(contexts, path) ||
+                                      strv_has(&m->source->project.private_files, path)))
+            deploy_refuse(
+                m->command,
+                "--%s \"%s\": no service mounts this path of the project, or builds with it",
+                option, given->v[i]);
+    }
+}
+
+/* The files that were deployed from a missing mount stay, also from one that an upload has got. */
+static void check_missing_uploads(const struct deploy_mounts *m, const struct project_tree *t,
+                                  const json_t *deployed)
+{
+    SW_CLEANUP(strv_fini) struct strv typed = { 0 };
+
+    uploads_typed(m->source, "upload", &typed);
+    for (size_t i = 0; i < t->upload.n; i++) {
+        const char *path = t->upload.v[i];
         SW_CLEANUP(sw_free_ptr) char *relative = project_relative(m->source->dir, path);
         SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(relative);
+        const char *own = project_nearest(&m->plan.uploads, path);
+        const bool is_own = own != NULL && strcmp(own, path) == 0;
 
-        /* The deployed files of a whole mount stay if it is missing. */
-        if (is_remembered && strcmp(option, "upload") == 0 && applies && access(path, F_OK) < 0 &&
-            !strv_has(&tree->sources, path))
+        if (access(path, F_OK) == 0 || json_object_get(t->links, path) != NULL ||
+            (is_own ? json_object_get(deployed, relative) != NULL
+                    : own != NULL || strv_has(&t->sources, path) || strv_has(&typed, path)))
+            continue;
+        if (strv_has(&typed, path))
+            deploy_refuse(m->command, "--upload %s: this path does not exist", word);
+        else
             deploy_refuse(m->command,
                           "%s is missing, and the stack remembers --upload for it\n"
+                          "  Create it here, or deploy once from a machine that has it.\n"
                           "  To deploy without it, pass --no-upload %s.",
                           relative, word);
-        if (applies)
-            strv_take(paths, sw_steal(path));
-        else if (!is_remembered)
-            deploy_refuse(m->command, "--%s \"%s\": no service mounts this path of the project",
-                          option, given->v[i]);
+    }
+}
+
+static void add_concerned(const struct project_tree *t, const struct strv *paths, struct strv *out)
+{
+    for (size_t i = 0; i < paths->n; i++) {
+        if (concerns_mounts(t, paths->v[i]))
+            strv_add(out, paths->v[i]);
     }
 }
 
@@ -69,8 +97,7 @@ static void find_unsent(json_t *deployed, struct project_tree *t)
         if (volume != NULL && strv_has(&t->plan->written, volume) &&
             !strv_has(&t->private_files, path) && !project_contains_any(path, &t->sources) &&
             !project_contains_any(path, &t->upload) &&
-            (project_git_find(&t->git, path) != NULL || stat(path, &st) < 0 ||
-             !S_ISDIR(st.st_mode)))
+            (project_git_find(t->git, path) != NULL || stat(path, &st) < 0 || !S_ISDIR(st.st_mode)))
             strv_add(&t->unsent, path);
     }
     json_object_foreach(deployed, relative, versions)
@@ -124,8 +151,7 @@ static void check_mounted_private(const struct deploy_mounts *m, const struct pr
     }
 }
 
-static int read_tree(const struct deploy_mounts *m, json_t *deployed, struct project_tree *tree,
-                     struct sw_err *err)
+static void read_tree(const struct deploy_mounts *m, json_t *deployed, struct project_tree *tree)
 {
     const json_t *versions;
     const char *relative;
@@ -138,17 +164,16 @@ static int read_tree(const struct deploy_mounts *m, json_t *deployed, struct pro
             access(path, F_OK) < 0)
             strv_add(&tree->files, path);
     }
-    if (project_tree_read(tree, err) < 0)
-        return err->code;
-    read_option(m, tree, "upload", &tree->upload);
-    read_option(m, tree, "no-upload", &tree->no_upload);
+    project_tree_read(tree);
+    add_concerned(tree, &m->choices->upload, &tree->upload);
+    add_concerned(tree, &m->choices->no_upload, &tree->no_upload);
+    check_missing_uploads(m, tree, deployed);
     cmd_append(&tree->no_upload, &tree->plan->imported);
     for (size_t i = 0; i < m->source->project.private_files.n; i++) {
         strv_add(&tree->private_files, m->source->project.private_files.v[i]);
         check_mounted_private(m, tree, m->source->project.private_files.v[i]);
     }
     find_unsent(deployed, tree);
-    return 0;
 }
 
 /* ---- one mounted path ------------------------------------------------------------------------ */
@@ -156,6 +181,7 @@ static int read_tree(const struct deploy_mounts *m, json_t *deployed, struct pro
 struct packed {
     const struct project_mount *mount; /* the first one */
     struct deploy_files *out;
+    struct strv *undecided; /* of all mounts */
     char *relative;
     struct project_archive archive;
     struct parts_content content; /* of @archive */
@@ -180,8 +206,8 @@ static bool is_named(const struct deploy_mounts *m, const char *path)
 {
     SW_CLEANUP(strv_fini) struct strv named = { 0 };
 
-    inputs_paths(m->source->dir, m->command->typed, "upload", &named);
-    inputs_paths(m->source->dir, m->command->typed, "no-upload", &named);
+    uploads_typed(m->source, "upload", &named);
+    uploads_typed(m->source, "no-upload", &named);
     return project_nearest(&named, path) != NULL || project_contains_any(path, &named);
 }
 
@@ -204,11 +230,12 @@ static void check_removals(const struct deploy_mounts *m, const struct project_t
     const bool has_option = is_named(m, path);
     /* There, a missing file was deleted on purpose, and the node protects those with data. */
     const bool only_tracked = project_nearest(&t->plan->writable, path) != NULL &&
-                              project_nearest(&t->git.listed, path) != NULL;
+                              project_nearest(&t->git->listed, path) != NULL;
     const bool is_empty = a->n_files == 0 && *cmd_label(newest, LABEL_TYPE) != '\0';
     SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(s->relative);
 
-    if (!has_option && !a->needs_upload && *cmd_label(newest, LABEL_UPLOADED) != '\0') {
+    if (!has_option && !a->needs_upload && !project_contains_any(path, &t->plan->uploads) &&
+        *cmd_label(newest, LABEL_UPLOADED) != '\0') {
         deploy_refuse(m->command,
                       "%s: %s has untracked files that were sent with --upload\n"
                       "  Repeat that option to send them as they are here.\n"
@@ -320,6 +347,22 @@ static void print_left_out(const char *reason, const struct strv *paths)
         escape_print_line(stdout, "  left out (%s): %s", reason, sw_buf_str(&list));
 }
 
+static bool is_news(const struct deploy_mounts *m, const struct packed *s)
+{
+    const json_t *old;
+    size_t i;
+
+    if (s->is_kept || s->state != NULL)
+        return s->state != NULL && strcmp(s->state, "changed") == 0;
+    json_array_foreach(js_get(cluster_spec(m->cluster, s->mount->spec), PROJECT_MOUNTS), i, old)
+    {
+        if (s->version == NULL && js_is(old, "Target", js_str(s->mount->mount, "Target")) &&
+            js_is(old, "Source", js_str(s->mount->mount, "Source")))
+            return false;
+    }
+    return true;
+}
+
 static void print_source(const struct packed *s)
 {
     const struct project_archive *a = &s->archive;
@@ -342,6 +385,7 @@ static void print_source(const struct packed *s)
     escape_print_line(stdout, "%s: %s", s->relative, sw_buf_str(&line));
     print_left_out("not tracked by Git", &a->untracked);
     print_left_out("the cluster's data, until --upload names it", &a->unsent);
+    print_left_out("recovery key; move it out of the project", &a->recovery_keys);
     print_left_out("socket, device, FIFO or .git", &a->special);
     for (size_t i = 0; i < a->private_files.n; i++) {
         SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(a->private_files.v[i]);
@@ -388,7 +432,8 @@ static int prepare_source(const struct deploy_mounts *m, const struct project_tr
         choose_version(m, tree, json_object_get(deployed, s->relative), s, err) < 0)
         return sw_err_wrap(err, "%s: %s", s->mount->place, s->relative);
     check_build_output(m, s);
-    if (!strv_has(&plan->imported, s->mount->path))
+    cmd_append(s->undecided, &s->archive.undecided);
+    if (!strv_has(&plan->imported, s->mount->path) && (m->command->is_preview || is_news(m, s)))
         print_source(s);
     for (const struct project_mount *each = s->mount; each < plan->mounts + plan->n_mounts;
          each++) {
@@ -399,15 +444,37 @@ static int prepare_source(const struct deploy_mounts *m, const struct project_tr
     return 0;
 }
 
+static int ask_about(const struct deploy_choices *choices, const struct strv *undecided,
+                     struct questions *out, struct sw_err *err)
+{
+    json_auto_t *patterns = json_object();
+
+    if (project_find_patterns(undecided, patterns, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < undecided->n; i++) {
+        const char *path = undecided->v[i];
+        const char *pattern = json_string_value(json_object_get(patterns, path));
+
+        if (choice_by_pattern(choices, pattern) == CHOICE_OPEN)
+            questions_add(
+                out, (struct question){ .path = cli_strdup(path),
+                                        .is_directory = project_is_directory(path),
+                                        .pattern = pattern != NULL ? cli_strdup(pattern) : NULL });
+    }
+    return 0;
+}
+
 /* All paths are packed first, so that they are compared with the cluster in one round trip. */
 static int prepare_sources(const struct deploy_mounts *m, struct project_tree *tree,
                            const json_t *deployed, struct deploy_files *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) struct packed *all = cli_alloc((tree->sources.n + 1) * sizeof(*all));
+    SW_CLEANUP(strv_fini) struct strv undecided = { 0 };
     int r = 0;
 
     for (size_t i = 0; i < tree->sources.n; i++) {
         all[i].out = out;
+        all[i].undecided = &undecided;
         pack_source(m, tree, deployed, tree->sources.v[i], &all[i]);
     }
     for (size_t i = 0; i < tree->sources.n; i++) {
@@ -415,16 +482,30 @@ static int prepare_sources(const struct deploy_mounts *m, struct project_tree *t
             r = prepare_source(m, tree, deployed, &all[i], err);
         packed_fini(&all[i]);
     }
-    return r;
+    return r < 0 ? r : ask_about(m->choices, &undecided, &out->open, err);
 }
 
-int files_select(const struct deploy_mounts *m, struct deploy_files *out, struct sw_err *err)
+/* The other paths of --no-upload mean more than their pattern, such as that the deployed files stay. */
+static void find_covered(const struct deploy_mounts *m, const struct project_tree *t,
+                         struct strv *out)
 {
-    SW_CLEANUP(project_tree_fini) struct project_tree tree = { .plan = &m->plan };
+    for (size_t i = 0; i < m->choices->ignored.n; i++) {
+        const char *path = m->choices->ignored.v[i];
+
+        if (!concerns_mounts(t, path) ||
+            (project_git_decides(&m->plan, &m->git, path) &&
+             project_git_find(&m->git, path) == NULL && !project_contains_any(path, &t->sources)))
+            strv_add(out, path);
+    }
+}
+
+int files_select(const struct deploy_mounts *m, const struct deploy_contexts *contexts,
+                 struct deploy_files *out, struct sw_err *err)
+{
+    SW_CLEANUP(project_tree_fini)
+    struct project_tree tree = { .plan = &m->plan, .git = &m->git, .links = m->choices->links };
     json_auto_t *deployed = NULL;
 
-    if (m->plan.n_mounts == 0)
-        return 0;
     out->references = json_object();
     cmd_append(&tree.no_upload, &m->excluded);
     deployed = parts_deployed(m->cluster);
@@ -435,8 +516,10 @@ int files_select(const struct deploy_mounts *m, struct deploy_files *out, struct
 
         json_object_del(deployed, relative);
     }
-    if (read_tree(m, deployed, &tree, err) < 0)
-        return err->code;
+    read_tree(m, deployed, &tree);
+    check_typed(m, contexts, &tree, "upload");
+    check_typed(m, contexts, &tree, "no-upload");
+    find_covered(m, &tree, &out->by_pattern);
     return prepare_sources(m, &tree, deployed, out, err);
 }
 
@@ -448,4 +531,6 @@ void files_fini(struct deploy_files *f)
     strv_fini(&f->sent);
     strv_fini(&f->replaced);
     strv_fini(&f->permits);
+    questions_fini(&f->open);
+    strv_fini(&f->by_pattern);
 }

@@ -4,6 +4,7 @@
 #define SWARM_CLI_DEPLOY_SELECT_FILES_H
 
 #include "cli/deploy/mounts/mounts.h"
+#include "cli/deploy/select/contexts.h"
 
 struct deploy_files {   /* {0} is empty */
     json_t *references; /* service -> the elements for its "Secrets" that name the parts; or NULL */
@@ -12,12 +13,16 @@ struct deploy_files {   /* {0} is empty */
     struct strv sent;   /* the regular files in @parts; absolute */
     struct strv replaced; /* those whose --upload only overrides a change of tasks; absolute */
     struct strv permits;  /* the requests that let the nodes replace what tasks have changed */
+    struct questions open;
+    struct strv
+        by_pattern; /* the typed paths of --no-upload for which the stack need only remember the pattern */
 };
 
-/** files_select() - pack the mounted paths, compare them with the cluster's, and print what is sent and what is left out.
+/** files_select() - pack the mounted paths, compare them with the cluster's, and print those that change.
  * It changes nothing in the cluster. @out: zero; release with files_fini() also after a failure.
  * Return: 0; as project_archive_make(); an error of the client. */
-[[nodiscard]] int files_select(const struct deploy_mounts *m, struct deploy_files *out,
+[[nodiscard]] int files_select(const struct deploy_mounts *m,
+                               const struct deploy_contexts *contexts, struct deploy_files *out,
                                struct sw_err *err);
 void files_fini(struct deploy_files *f);
 

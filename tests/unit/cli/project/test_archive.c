@@ -10,8 +10,10 @@
 
 #include "cli/client/process.h"
 #include "cli/project/build_inputs.h"
+#include "cli/project/untracked.h"
 #include "common/base/macro.h"
 #include "common/io/remove.h"
+#include "common/rules/recovery_key.h"
 #include "common/tar/tar.h"
 #include "tests/unit/cli/project/services.h"
 
@@ -76,12 +78,13 @@ static int on_end(void *text, struct sw_err *unused)
     return 0;
 }
 
-/* Lists each archive as "[ ENTRY... !LEFT-OUT...]". */
+/* Lists each archive as "[ ENTRY... !LEFT-OUT... ?UNDECIDED... #RECOVERY-KEY...]". */
 static int pack(const char *mounts, struct sw_buf *text)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = project_join(top, "p");
     SW_CLEANUP(project_plan_fini) struct project_plan plan = { .stack = "s", .dir = dir };
-    SW_CLEANUP(project_tree_fini) struct project_tree tree = { .plan = &plan };
+    SW_CLEANUP(project_git_fini) struct project_git git = { 0 };
+    SW_CLEANUP(project_tree_fini) struct project_tree tree = { .plan = &plan, .git = &git };
     json_auto_t *services = add_services(&plan, mounts);
 
     assert_non_null(services);
@@ -91,8 +94,9 @@ static int pack(const char *mounts, struct sw_buf *text)
         strv_take(&tree.no_upload, project_join(dir, no_upload));
     if (private_file != NULL)
         strv_take(&tree.private_files, project_join(dir, private_file));
+    assert_int_equal(project_read_git(&plan, &tree.upload, NULL, &git, &err), 0);
     project_plan_apply(&plan, NULL, NULL);
-    assert_int_equal(project_tree_read(&tree, &err), 0);
+    project_tree_read(&tree);
     for (size_t i = 0; i < tree.sources.n; i++) {
         SW_CLEANUP(project_archive_fini) struct project_archive a = { 0 };
         SW_CLEANUP(tar_fini)
@@ -107,6 +111,10 @@ static int pack(const char *mounts, struct sw_buf *text)
         assert_int_equal(tar_close(&reader, &err), 0);
         for (size_t k = 0; k < a.untracked.n; k++)
             sw_buf_printf(text, " !%s", a.untracked.v[k]);
+        for (size_t k = 0; k < a.undecided.n; k++)
+            sw_buf_printf(text, " ?.%s", project_below(dir, a.undecided.v[k]));
+        for (size_t k = 0; k < a.recovery_keys.n; k++)
+            sw_buf_printf(text, " #%s", a.recovery_keys.v[k]);
         sw_buf_putc(text, ']');
     }
     return 0;
@@ -132,11 +140,11 @@ static void local_data_is_not_sent_through_any_mount(void **state)
     (void)state;
     shell("mkdir -p d/db; touch d/conf d/db/.gitkeep; " COMMIT
           "touch d/db/rows key; chmod 700 d/db");
-    check("a:d:/d", "[ ./ ./conf ./db/ !./d/db/rows]");
-    check("a:d:/d,b:d/db:/db:ro", "[ ./ ./conf ./db/ !./d/db/rows][ !./d/db/rows]");
-    check("a:d/db:/db,b:.:/p:ro", "[ ./ ./d/ ./d/conf ./d/db/ ./key][ !./d/db/rows]");
+    check("a:d:/d", "[ ./ ./conf ./db/ ?./d/db/rows]");
+    check("a:d:/d,b:d/db:/db:ro", "[ ./ ./conf ./db/ ?./d/db/rows][ ?./d/db/rows]");
+    check("a:d/db:/db,b:.:/p:ro", "[ ./ ./d/ ./d/conf ./d/db/ ?./key][ ?./d/db/rows]");
     shell("ln -s d/db alias");
-    check("a:d/db:/db,b:alias:/db:ro", "[ !./d/db/rows]");
+    check("a:d/db:/db,b:alias:/db:ro", "[ ?./d/db/rows]");
     check("a:.git:/g:ro", "[]");
 }
 
@@ -144,7 +152,111 @@ static void single_file_is_also_in_the_archive_of_its_volume(void **state)
 {
     (void)state;
     shell("touch a; " COMMIT "mkdir d; printf k >d/key; chmod 600 d/key; touch d/other");
-    check("a:.:/p,b:d/key:/key", "[ ./ ./a ./d/ ./d/key(600)=k !./d/other][ .(600)=k]");
+    check("a:.:/p,b:d/key:/key", "[ ./ ./a ./d/ ./d/key(600)=k ?./d/other][ .(600)=k]");
+}
+
+static void git_decides_in_a_directory_with_tracked_files(void **)
+{
+    static const struct {
+        const char *files, *mounts, *upload, *no_upload, *expected;
+    } cases[] = {
+        { "touch k", "a:.:/p:ro", nullptr, nullptr, "[ ./ ./s/ ./s/a ?./k]" },
+        { "touch k", "a:.:/p", nullptr, nullptr, "[ ./ ./s/ ./s/a ?./k]" },
+        { "touch k", "a:s:/p:ro", nullptr, nullptr, "[ ./ ./a]" },
+        { "touch k; git add k", "a:.:/p:ro", nullptr, nullptr, "[ ./ ./k ./s/ ./s/a]" },
+        { "touch k", "a:.:/p:ro", nullptr, "k", "[ ./ ./s/ ./s/a]" },
+        { "touch k", "a:.:/p:ro", ".", nullptr, "[ ./ ./k ./s/ ./s/a]" },
+        /* A directory is one path. Empty ones, ignore files and special files are no question. */
+        { "mkdir -p v/x; touch v/1 v/x/2", "a:.:/p:ro", nullptr, nullptr, "[ ./ ./s/ ./s/a ?./v]" },
+        { "mkdir -p e/e; touch e/.gitignore .dockerignore s/.DS_Store; mkfifo f", "a:.:/p:ro",
+          nullptr, nullptr, "[ ./ ./s/ ./s/a]" },
+        /* An upload has its own archive, and the outer one does not depend on its presence. */
+        { "mkdir v; touch v/1", "a:.:/p:ro", "v", nullptr, "[ ./ ./s/ ./s/a ./v/][ ./ ./1]" },
+        { "true", "a:.:/p:ro", "v", nullptr, "[ ./ ./s/ ./s/a ./v/][]" },
+        { "printf 1 >k", "a:.:/p:ro", "k", nullptr, "[ ./ ./k ./s/ ./s/a][ .=1]" },
+        { "printf 1 >k", "a:.:/p,b:.:/p:ro", "k", nullptr, "[ ./ ./s/ ./s/a][ .=1]" },
+        { "mkdir v; touch v/1 v/2", "a:.:/p", "v/1", nullptr, "[ ./ ./s/ ./s/a ./v/ ?./v/2][ .]" },
+        /* A named path without tracked files. */
+        { "mkdir v; touch v/1", "a:v:/v:ro", nullptr, nullptr, "[ ./ ./1]" },
+        { "mkdir v; touch v/1", "a:v:/v", nullptr, nullptr, "[ !./v/1]" },
+        { "mkdir -p v/w; touch v/1 v/w/2", "a:.:/p:ro,b:v/w:/w:ro", nullptr, nullptr,
+          "[ ./ ./s/ ./s/a ./v/ ./v/w/ ./v/w/2 ?./v/1][ ./ ./2]" },
+    };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        shell("cd ..; rm -rf p; mkdir -p p/s; cd p; touch s/a; " COMMIT);
+        shell(cases[i].files);
+        upload = cases[i].upload;
+        no_upload = cases[i].no_upload;
+        check(cases[i].mounts, cases[i].expected);
+    }
+}
+
+static void recovery_key_is_sent_only_as_a_mount_of_its_own(void **)
+{
+    shell("mkdir d; touch a; printf '" SW_RECOVERY_KEY_HEADING "' >d/k; printf SWMKEY-1-x >d/s");
+    check("a:d:/d:ro", "[ #./d/k #./d/s]");
+    shell("rm d/s; " COMMIT);
+    check("a:.:/p", "[ ./ ./a ./d/ #./d/k]");
+    shell("git rm -q --cached d/k; mv d/k k; rmdir d");
+    check("a:.:/p:ro", "[ ./ ./a #./k]");
+    upload = "k";
+    check("a:.:/p:ro", "[ ./ ./a #./k]");
+    check("a:.:/p:ro,b:k:/k:ro", "[ ./ ./a #./k][ .=" SW_RECOVERY_KEY_HEADING "]");
+}
+
+static void patterns_are_named_alike_in_all_clones(void **)
+{
+    static const char *const cases[][2] = {
+        { "a/__pycache__", ".gitignore:__pycache__/" },
+        { "logs/x", "logs/.gitignore:*" },
+        { ":odd [name].log", ".gitignore:*.log" },
+        { "kept.log", "" },
+        { "own", ".gitignore:own" },
+        { "other", "" },
+    };
+    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
+    json_auto_t *found = json_object();
+
+    shell("mkdir -p a/__pycache__ logs; printf '__pycache__/\\n*.log\\n!kept.log\\n' >.gitignore; "
+          "echo '*' >logs/.gitignore; " COMMIT "mkdir .git/info; echo own >.git/info/exclude");
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++)
+        strv_take(&paths, cli_printf("%s/p/%s", top, cases[i][0]));
+    assert_int_equal(project_find_patterns(&paths, found, &err), 0);
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++)
+        assert_string_equal(js_text(json_object_get(found, paths.v[i])), cases[i][1]);
+}
+
+static void build_takes_an_untracked_path_unnamed_only_with_a_directory_or_a_pattern(void **)
+{
+    static const char *const cases[][2] = {
+        { "COPY . /www", "dist src/cache x.jar" },
+        { "COPY src /src", "src/cache" },
+        { "COPY dist /www", "" },
+        { "COPY dist/*.js dist/a /www/", "" },
+        { "COPY *.jar /", "x.jar" },
+        { "COPY x.jar /", "" },
+        { "COPY . /src\nCOPY ./dist/ /www", "src/cache x.jar" },
+        { "COPY --exclude=*.jar . /www", "dist src/cache" },
+        { "RUN --mount=target=/s true", "" },
+    };
+    SW_CLEANUP(sw_free_ptr) char *dir = project_join(top, "p");
+    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
+
+    strv_take(&paths, project_join(dir, "dist"));
+    strv_take(&paths, project_join(dir, "src/cache"));
+    strv_take(&paths, project_join(dir, "x.jar"));
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        json_auto_t *build = json_pack("{s:s,s:s+}", "context", dir, "dockerfile_inline",
+                                       "FROM busybox\n", cases[i][0]);
+        SW_CLEANUP(strv_fini) struct strv selected = { 0 };
+        SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+        build_context_select_unnamed(&(struct build_context){ build, "", dir }, &paths, &selected);
+        for (size_t k = 0; k < selected.n; k++)
+            sw_buf_printf(&text, "%s%s", k > 0 ? " " : "", selected.v[k] + strlen(dir) + 1);
+        assert_string_equal(sw_buf_str(&text), cases[i][1]);
+    }
 }
 
 static void writable_content_without_git_needs_an_option(void **state)
@@ -181,7 +293,7 @@ static void submodules_are_sent_or_reported_as_missing(void **state)
 {
     (void)state;
     shell("mkdir -p d/theme; cd d/theme; touch a; " COMMIT "touch b; cd ../..; " COMMIT);
-    check("a:d:/d", "[ ./ ./theme/ ./theme/a !./d/theme/b]");
+    check("a:d:/d", "[ ./ ./theme/ ./theme/a ?./d/theme/b]");
     shell("rm -rf d/theme; mkdir d/theme");
     check_refused("a:d:/d", "d/theme is not checked out");
     check_refused("a:d/theme:/d:ro", "d/theme is not checked out");
@@ -290,7 +402,7 @@ static void tracked_file_is_sent_if_its_name_differs_in_case_or_normalization(vo
     (void)state;
     shell("mkdir d; touch d/a d/b d/\u00e9; " COMMIT
           "cd d; ln a A; ln a c; touch B; ln \u00e9 e\u0301");
-    check("a:d:/d", "[ ./ ./A ./a ./b ./e\u0301 ./\u00e9 !./d/B !./d/c]");
+    check("a:d:/d", "[ ./ ./A ./a ./b ./e\u0301 ./\u00e9 ?./d/B ?./d/c]");
 }
 
 static void size_and_depth_are_limited(void **state)
@@ -306,6 +418,14 @@ static void size_and_depth_are_limited(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(git_decides_in_a_directory_with_tracked_files, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(recovery_key_is_sent_only_as_a_mount_of_its_own, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(patterns_are_named_alike_in_all_clones, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            build_takes_an_untracked_path_unnamed_only_with_a_directory_or_a_pattern, setup,
+            teardown),
         cmocka_unit_test_setup_teardown(local_data_is_not_sent_through_any_mount, setup, teardown),
         cmocka_unit_test_setup_teardown(single_file_is_also_in_the_archive_of_its_volume, setup,
                                         teardown),

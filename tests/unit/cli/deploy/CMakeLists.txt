@@ -1,0 +1,3 @@
+foreach(t choices plan)
+    swarm_test(test_cli_deploy_${t} SOURCES test_${t}.c USES cli_deploy)
+endforeach()
