@@ -69,11 +69,11 @@ volumes: {data: }
     said = deploy().stdout
     assert "No changes." in said and "public" not in said, said
     assert lab.service("one_web")["Spec"]["Mode"]["Replicated"]["Replicas"] == 2
-    assert "1 to restart" in deploy(env={"ROW": "2"}).stdout
+    assert "restart service one_seed\n" in deploy(env={"ROW": "2"}).stdout
     assert sorted(swarm(lab, "service", "logs", "--raw", "one_seed").stdout.split()) == ["1", "2"]
 
 
-def test_moved_tag_is_followed_only_with_pull(lab, tmp_path, deploy):
+def test_tag_of_a_later_build_is_followed(lab, tmp_path, deploy):
     def build(version):
         swarm(lab, "build", "-q", "-t", "moving", "-", stdin=f"FROM busybox:1\nENV V={version}\n")
 
@@ -81,8 +81,8 @@ def test_moved_tag_is_followed_only_with_pull(lab, tmp_path, deploy):
     build(1)
     deploy("-c", "other.yml")
     build(2)
-    assert "No changes." in deploy("-f", "other.yml").stdout
-    deploy("-f", "other.yml", "--pull")
+    assert "restart service two_db\n" in deploy("-f", "other.yml").stdout
+    assert "No changes." in deploy("-f", "other.yml", "--pull").stdout
     assert inside(lab, "two_db", "echo $V") == "2\n"
 
 

@@ -176,6 +176,9 @@ def test_ufw_closes_a_port_until_it_is_opened(lab, ufw, tmp_path):
 
     said = deploy(lab, tmp_path, 80, "8084:80")
     assert "every node without a firewall" in said and "swarm.host-ip.8084=*" in said
+    assert "8084" not in deploy(lab, tmp_path, 80, "8084:80")
+    assert "swarm.host-ip.8084=*" in deploy(lab, tmp_path, 80, "8084:80", "", "--dry-run")
+    wait_for("the problem", lambda: "swarm.host-ip.8084=*" in swarm(lab, "status", check=False).stdout)
     wait_open(lab, 1, 8084)
     ufw("reload")
     assert not any(outside(lab, 2, 8084))

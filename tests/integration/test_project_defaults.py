@@ -194,6 +194,7 @@ def test_a_project_on_the_docker_socket_stays_together(lab, tmp_path):
                 **{n: service(f"echo {n} >>/data/f; exec sleep 1000", volumes=[f"{n}:/data"]) for n in "ab"}}
     assert "sock_proxy mounts the Docker socket" in deploy(lab, tmp_path / "p", "sock", services,
                                                            volumes={"a": {}, "b": {}})
+    assert "Docker socket" not in swarm(lab, "deploy", "sock", cwd=tmp_path / "p").output
     before, = nodes()
     drain(lab, "sock_proxy")
     wait_for("one other node", lambda: len(nodes() - {before}) == len(nodes()) == 1)
