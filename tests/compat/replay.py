@@ -96,6 +96,7 @@ def arrange(lab, step):
     if "docker" in step:
         lab.docker(*step["docker"], stdin=step.get("says"), node=step.get("node", 1))
     elif "joins" in step:
+        lab.api("POST", "/swarm/new-identity", node=step["joins"])  # dockerd keeps the former node of a machine
         lab.docker("swarm", "join", "--token", token_of(lab), lab.ip(1), node=step["joins"])
     elif "promotes" in step:
         lab.docker("node", "promote", lab.api("GET", "/info", node=step["promotes"])["Swarm"]["NodeID"])

@@ -184,7 +184,7 @@ def test_policy_must_allow_exec(lab):
 
 def test_command_repairs_the_data_of_a_service_that_crashes_and_reads_it_while_that_is_stopped(lab):
     create(lab, "db", "--mount=type=volume,src=rows,dst=/data", "--mount=type=volume,dst=/cache",
-           script="echo row >/cache/first; test -e /data/repaired")
+           script="echo row >/cache/new; mv /cache/new /cache/first; test -e /data/repaired")
     wait_for("a crash", lambda: any(task["Status"]["State"] == "failed" for task in lab.tasks("db")))
     run(lab, "db", "cp /cache/first /data/repaired")
     home = lab.number_of(lab.wait_running("db", 1)[0]["NodeID"])
