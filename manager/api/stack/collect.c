@@ -7,6 +7,7 @@
 
 #include "common/base/macro.h"
 #include "common/project/mount.h"
+#include "manager/api/stack/removed.h"
 #include "manager/api/stack/steps.h"
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
@@ -169,6 +170,8 @@ bool stack_collect(struct stack_step *x)
 
     stack_list_services(x->view, x->name, &services);
     is_empty = services.n == 0 && s != NULL && !s->attempt->is_unwritten;
+    if (is_empty && s->n_revisions > 0)
+        stack_removed_store(x->view, x->name, s, x->txn);
     while (is_empty && s->n_revisions > 0)
         pb_free(s->revisions[--s->n_revisions]);
     for (size_t i = 0; i < services.n; i++)

@@ -5,6 +5,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
+#include "manager/api/stack/removed.h"
 #include "manager/api/stack/replicate.h"
 #include "manager/api/stack/request.h"
 #include "manager/api/stack/steps.h"
@@ -70,6 +71,13 @@ static void record_found(const struct stack_request *r, struct stack_writer *w, 
     s->good_pass = s->pass;
 }
 
+/* A commit that changes nothing is the running one all the same: after a revert, the reverted commit is older. */
+static void advance_commit(Swarm__V1__StackRevision *revision, const char *commit)
+{
+    if (commit[0] != '\0' && strncmp(revision->commit, commit, strcspn(commit, "-")) != 0)
+        pb_set_string(&revision->commit, commit);
+}
+
 static void record_requested(struct stack_request *r, struct stack_writer *w, Swarm__V1__Stack *s,
                              uint64_t fingerprint)
 {
@@ -84,6 +92,8 @@ static void record_requested(struct stack_request *r, struct stack_writer *w, Sw
         pb_set_string(&revision->commit, r->restores != 0 && stack_revision(s, r->restores) != NULL
                                              ? stack_revision(s, r->restores)->commit
                                              : sw_json_text(r->body, "Commit"));
+    } else if (r->kind == STACK_KIND(DEPLOY)) {
+        advance_commit(revision, sw_json_text(r->body, "Commit"));
     }
     revision->manifest = manifest;
     if (revision->number != s->good) {
@@ -180,8 +190,10 @@ int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err)
         stack_note_completed_steps(v,
                                    stack_manifest(v, stored, stored != NULL ? stored->target : 0),
                                    stack_manifest(v, stored, r->restores), s->attempt);
-    if (r->kind == STACK_KIND(DEPLOY))
+    if (r->kind == STACK_KIND(DEPLOY)) {
+        stack_removed_resume(v, r->name, s, x);
         record_inputs(r, s);
+    }
     stack_copy_commit(r, s, x);
     stack_replicate_commit(r, s, x);
     drop_old_revisions(s);

@@ -7,6 +7,7 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/stack/judge.h"
 #include "manager/api/stack/modified.h"
+#include "manager/api/stack/removed.h"
 #include "manager/api/stack/replicate.h"
 #include "manager/api/stack/watch.h"
 #include "manager/status/problems/object_state.h"
@@ -132,6 +133,22 @@ static json_t *stack_json(struct stack_list *l, const Swarm__V1__Resource *r)
     return o;
 }
 
+/* Return: NULL if the request has not asked for it, or nothing is remembered. */
+static json_t *removed_json(const struct stack_list *l)
+{
+    const Swarm__V1__RemovedStack *removed = http_query_bool(l->list.req, "removed", false)
+                                                 ? stack_removed_find(l->list.a->view, l->name)
+                                                 : nullptr;
+    json_t *o;
+
+    if (removed == nullptr)
+        return nullptr;
+    o = json_pack("{s:s,s:o*}", "State", "removed", "Inputs", json_loads(removed->inputs, 0, NULL));
+    text_put(o, "Name", l->name, STACK_TEXT_MAX);
+    text_put(o, "Commit", removed->commit, STACK_TEXT_MAX);
+    return o;
+}
+
 /* @digest: NULL for any. */
 static bool has_folder(const Swarm__V1__Stack *s, const char *digest)
 {
@@ -156,10 +173,13 @@ static int step(struct api_list *list, struct sw_err *err)
     }
     l->has_services = true;
     if (l->name != NULL) {
+        json_t *stack;
+
         r = resource_find(v, RESOURCE_STACK, l->name);
-        if (stack_of(v, r) == NULL)
+        stack = stack_of(v, r) != NULL ? stack_json(l, r) : removed_json(l);
+        if (stack == nullptr)
             return sw_err_set(err, SW_E_NOT_FOUND, STACK_NOT_FOUND, l->name);
-        api_list_dump(list, stack_json(l, r));
+        api_list_dump(list, stack);
         sw_buf_putc(&list->out, '\n');
         return API_LIST_END;
     }

@@ -13,6 +13,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/stack/removed.h"
 #include "manager/api/stack/replicate.h"
 #include "manager/api/stack/routes.h"
 #include "manager/api/stack/steps.h"
@@ -36,6 +37,7 @@ struct stack_loop {
     struct sw_strs converting;      /* the stacks that may have volumes to convert */
     int64_t convert_ns;             /* when those are next examined */
     bool has_unused_chunks;         /* possibly */
+    bool has_unused_inputs;         /* of removed stacks; possibly */
     struct {                        /* why the store cannot take the next objects of a pass */
         uint64_t key, pass;
         struct sw_err err;
@@ -253,7 +255,7 @@ static void note_untidy(struct stack_loop *l, const char *name, size_t n)
 static void note_all_untidy(struct stack_loop *l)
 {
     l->sweep_ns = 0;
-    l->has_unused_chunks = true;
+    l->has_unused_chunks = l->has_unused_inputs = true;
     resource_each(r, view_of(l), RESOURCE_STACK) note_untidy(l, r->name, strlen(r->name));
     resource_each(r, view_of(l), RESOURCE_STACK_ITEM)
     {
@@ -357,6 +359,11 @@ static int64_t step(void *arg, struct txn *txn)
         l->has_unused_chunks = txn_len(txn) > 0;
         l->writer = 0;
     }
+    if (txn_len(txn) == 0 && l->has_unused_inputs) {
+        stack_removed_collect(view_of(l), l->batch, txn);
+        l->has_unused_inputs = txn_len(txn) > 0;
+        l->writer = 0;
+    }
     if (txn_len(txn) > 0 && !l->is_discarded)
         return LEADER_LOOP_NEVER; /* a step follows the outcome */
     if (l->is_discarded || l->untidy.n > 0)
@@ -423,6 +430,12 @@ static bool on_change(void *arg, const struct view_change *c)
     if ((c->kind == VIEW_VOLUME && note_volume(l, c->after)) ||
         (c->kind == VIEW_SERVICE && note_user(l, c->after)))
         return true;
+    if (c->after == NULL &&
+        (c->kind == VIEW_VOLUME || resource_changed(c, RESOURCE_REPLICATED_VOLUME) != NULL) &&
+        resource_after(view_of(l), RESOURCE_STACK_REMOVED, 0) != NULL) {
+        l->has_unused_inputs = true;
+        return true;
+    }
     if (c->kind == VIEW_SECRET && c->after == NULL && stack_chunk_count(c->before) > 0) {
         l->has_unused_chunks = true;
         return true;
@@ -447,7 +460,8 @@ static bool is_needed(const struct view *v)
 {
     return resource_after(v, RESOURCE_STACK, 0) != NULL ||
            resource_after(v, RESOURCE_STACK_ITEM, 0) != NULL ||
-           resource_after(v, RESOURCE_STACK_CHUNK, 0) != NULL;
+           resource_after(v, RESOURCE_STACK_CHUNK, 0) != NULL ||
+           resource_after(v, RESOURCE_STACK_REMOVED, 0) != NULL;
 }
 
 static void start(void *arg)

@@ -8,9 +8,11 @@
 
 #include <cmocka.h>
 
+#include "manager/api/stack/removed.h"
 #include "manager/api/stack/request.h"
 #include "manager/api/stack/steps.h"
 #include "manager/view/predicates.h"
+#include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "tests/lib/test_clock.h"
 #include "tests/sim/model.h"
@@ -486,6 +488,71 @@ static void rollback_to_another_registry_has_its_credentials(void **state)
     assert_string_equal(service("web")->s->spec->registry_auth, "a");
 }
 
+static void deploy_commit(const char *commit, const char *more)
+{
+    submit(STACK_KIND(DEPLOY), json_pack("{s:s,s:{s:i},s:[o]}", "Commit", commit, "Inputs", "A", 1,
+                                         "Services", entry("Db", "db:1", more)));
+    works();
+}
+
+static void commit_that_changes_nothing_becomes_the_running_one(void **)
+{
+    static const char *const rows[][2] = {
+        { "aa", "aa" }, { "aa-dirty", "aa" }, { "bb", "bb" }, { "", "bb" }
+    };
+
+    for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+        deploy_commit(rows[i][0], NULL);
+        assert_int_equal(stack()->n_revisions, 1);
+        assert_string_equal(stack()->revisions[0]->commit, rows[i][1]);
+    }
+}
+
+/* As Docker's client does it, which leaves the record to the loop. */
+static void remove_by_hand(void)
+{
+    struct stack_step x;
+
+    model_delete(&m, service("Db")->o->key);
+    pass(10);
+    x = begin_step();
+    assert_true(stack_collect(&x));
+    resource_delete(x.txn, resource_find(m.view, RESOURCE_STACK, "s"));
+    pb_free(x.stack);
+    model_commit(&m, x.txn);
+}
+
+static bool stays_after_collection(void)
+{
+    struct txn *x = model_begin(&m);
+
+    stack_removed_collect(m.view, 64, x);
+    model_commit(&m, x);
+    return resource_find(m.view, RESOURCE_STACK_REMOVED, "s") != NULL;
+}
+
+static void inputs_last_as_long_as_the_data(void **)
+{
+    deploy_commit("aa", NULL);
+    remove_by_hand();
+    assert_null(resource_find(m.view, RESOURCE_STACK_REMOVED, "s"));
+
+    deploy_commit("bb", WITH_DATA);
+    remove_by_hand();
+    assert_true(stays_after_collection());
+    assert_string_equal(stack_removed_find(m.view, "s")->commit, "bb");
+
+    deploy(entry("Db", "db:1", WITH_DATA), NULL); /* it has no inputs of its own */
+    assert_string_equal(stack()->inputs, "{\"A\":1}");
+    assert_null(resource_find(m.view, RESOURCE_STACK_REMOVED, "s"));
+
+    remove_by_hand();
+    assert_non_null(stack_removed_find(m.view, "s"));
+    model_delete(&m, volume_record(m.view, "data")->meta->key);
+    assert_null(stack_removed_find(m.view, "s"));
+    assert_false(stays_after_collection());
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -507,6 +574,8 @@ int main(void)
         TEST(static_address_is_kept_for_a_service_that_a_later_batch_creates),
         TEST(withdrawal_does_not_bring_back_a_kept_service_that_was_removed),
         TEST(service_that_waits_for_its_former_name_never_runs_beside_it),
+        TEST(commit_that_changes_nothing_becomes_the_running_one),
+        TEST(inputs_last_as_long_as_the_data),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
