@@ -332,6 +332,7 @@ int project_build_section(const struct yn *build, const char *dir, const struct 
     if (normalize(&x, &copy, row) < 0 || merge_finish(copy, row, err) < 0)
         return err->code;
     complete_build(copy, dir, w);
+    unset_use_tree(w->unset, copy);
     *out = model_of(copy, row);
     return 0;
 }

@@ -72,12 +72,16 @@ void resolve_variables(struct yn *pairs, const struct compose_world *w)
 {
     for (size_t i = 0; i < yn_count(pairs); i++) {
         struct yn_item *item = &pairs->items[i];
-        const char *value = item->value->kind == YN_NULL ? w->getenv(w->arg, item->key) : NULL;
+        const char *value;
 
-        if (value == NULL)
+        if (item->value->kind != YN_NULL)
             continue;
-        yn_replace(&item->value, yn_string(value, item->value));
-        unset_insert(w->unset, item->key, value, false);
+        value = w->getenv(w->arg, item->key);
+        unset_read(w->unset, item->key, value);
+        if (value != NULL) {
+            yn_replace(&item->value, yn_string(value, item->value));
+            unset_insert(w->unset, item->key, value, false);
+        }
         unset_end_node(w->unset, item->value);
     }
 }
@@ -104,11 +108,17 @@ static int scope_read(void *arg, const char *path, struct sw_buf *out, struct sw
     return project->read(project->arg, path, out, err);
 }
 
+static const char *path_of(const struct yn *file)
+{
+    return yn_text(file->kind == YN_MAP ? yn_get(file, "path") : file);
+}
+
 static int read_pairs(const struct compose_world *w, const struct yn *file, struct strv *out,
                       struct sw_err *err)
 {
-    const struct env_source from = { w->getenv, NULL, w->arg };
-    const char *path = yn_text(file->kind == YN_MAP ? yn_get(file, "path") : file);
+    struct unset_lookup bare = { { w->getenv, NULL, w->arg }, w->unset, file };
+    const struct env_source from = unset_env_source(&bare);
+    const char *path = path_of(file);
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     int r;
 
@@ -118,6 +128,31 @@ static int read_pairs(const struct compose_world *w, const struct yn *file, stru
     if (r == -ENOENT && !is_required(file))
         return 0;
     return r < 0 ? r : env_file_parse(&text, path, &from, out, err);
+}
+
+/* The file i of @files has given the @pairs from @ends[i] to @ends[i + 1]. @own: the service's "environment". */
+static void use_entries(json_t *table, const struct yn *files, const struct strv *pairs,
+                        const size_t *ends, const struct yn *own)
+{
+    json_auto_t *last = json_object(); /* name -> the value that takes effect */
+
+    for (size_t i = yn_count(files); i-- > 0;) {
+        const struct yn *file = files->items[i].value;
+
+        if (ends[i] == ends[i + 1])
+            unset_use_empty_file(table, path_of(file), file);
+        for (size_t k = ends[i + 1]; k-- > ends[i];) {
+            SW_CLEANUP(sw_free_ptr) char *name = nullptr;
+            const char *value = text_cut(pairs->v[k], '=', &name);
+            const json_t *later = json_object_get(last, name);
+
+            /* An empty entry of a later file takes the value of this one away. */
+            if (yn_get(own, name) == nullptr && *js_text(later) == '\0')
+                unset_use_entry(table, path_of(file), name, later == nullptr ? value : "", file);
+            if (later == nullptr)
+                js_put(last, name, value);
+        }
+    }
 }
 
 /* Adds the pairs of the files under the key @from to the mapping @into. The service's own values
@@ -131,13 +166,17 @@ static int read_pair_files(struct resolver *s, struct yn *service, const char *f
     const struct compose_world world = {
         .getenv = scope_getenv, .read = scope_read, .arg = &scope, .unset = s->o->world->unset
     };
+    SW_CLEANUP(sw_free_ptr) size_t *ends = cli_alloc((yn_count(files) + 1) * sizeof(*ends));
     struct sw_err why;
 
     unset_use_tree(world.unset, files);
     for (size_t i = 0; i < yn_count(files); i++) {
         if (read_pairs(&world, files->items[i].value, &pairs, &why) < 0)
             return yn_fail(files->items[i].value, s->err, "%s", why.msg);
+        ends[i + 1] = pairs.n;
     }
+    if (world.unset != nullptr && strcmp(from, "env_file") == 0)
+        use_entries(world.unset, files, &pairs, ends, scope.variables);
     for (size_t i = pairs.n; i-- > 0;) {
         SW_CLEANUP(sw_free_ptr) char *name = NULL;
         const char *value = text_cut(pairs.v[i], '=', &name);
@@ -169,6 +208,8 @@ static int use_object(struct resolver *s, const char *section, const char *key, 
     if (is_file && sources != 1 && !external && yn_get(object, "driver") == NULL)
         return yn_fail(object, s->err, "needs exactly one of file, content and environment");
     unset_use_tree(w->unset, object);
+    if (*variable != '\0')
+        unset_use_variable(w->unset, variable, value, object->file, object->line);
     if (value != NULL) {
         SW_CLEANUP(sw_free_ptr) char *pair = cli_printf("%s=%s", variable, value);
 
@@ -365,6 +406,8 @@ static int resolve_service(struct resolver *s, struct yn *service)
 {
     if (s->o->for_stack)
         yn_del(service, "expose");
+    unset_use_tree(s->o->world->unset,
+                   yn_at(service, "build.args")); /* the unset ones are dropped */
     set_defaults(service);
     add_implied_dependencies(service);
     if (check_values(service, s->err) < 0 || check_umask(service, s->err) < 0 ||

@@ -123,7 +123,7 @@ char *deploy_command_line(const struct deploy_command *c, const char *options)
     SW_CLEANUP(sw_free_ptr) char *program = deploy_program(c->cli);
     struct sw_buf text = SW_BUF_INIT;
 
-    sw_buf_printf(&text, "%s %s %s", program, c->name, options);
+    sw_buf_printf(&text, "%s %s%s%s", program, c->name, *options != '\0' ? " " : "", options);
     put_options(&text, c->typed);
     if (c->typed->pos.n > 0) /* compose_stack_name() has accepted it */
         sw_buf_printf(&text, " %s", c->typed->pos.v[0]);

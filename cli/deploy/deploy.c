@@ -88,7 +88,11 @@ static void print_placement_warnings(const struct deploy_plan *p)
 static int ask_leader(const struct deploy_request *r, struct deploy_preview *out,
                       struct sw_err *err)
 {
-    return r->plan->cluster->uses_leader ? preview_read(r, out, err) : 0;
+    const int result = r->plan->cluster->uses_leader ? preview_read(r, out, err) : 0;
+
+    if (r->plan->source->uses != nullptr)
+        check_values(r->plan, out);
+    return result;
 }
 
 static int watch(const struct deploy_cluster *cluster, const struct deploy_submitted *submitted,
@@ -195,9 +199,10 @@ static int run_project(const struct deploy_source *source, struct deploy_cluster
     prefetch_lists(source, cluster);
     prefetch_project(source, cluster);
     images_prefetch_tags(&images);
+    origin = origin_read(cluster, source->dir);
+    check_origin(cluster, &origin);
     if (read_cluster(cluster, &images, err) < 0 || images_read_tags(&images, err) < 0)
         return stop_if_refused(c, err->code);
-    origin = origin_read(source, cluster);
 
     if (mounts_place(source, cluster, &choices, &mounts, &imports, err) < 0 ||
         files_select(&mounts, &contexts, &files, err) < 0 ||
@@ -205,6 +210,7 @@ static int run_project(const struct deploy_source *source, struct deploy_cluster
         return stop_if_refused(c, err->code);
     questions_refuse(c, source->dir, &files.open, &contexts.open);
     plan = plan_project(&mounts, &files, &imports);
+    plan_remember(&plan, &origin);
     print_plan(&plan);
 
     check_inputs(source, &choices, &contexts);
@@ -217,6 +223,15 @@ static int run_project(const struct deploy_source *source, struct deploy_cluster
         return 1;
     return c->is_preview ? deploy_print_diff(&plan, &preview, &images, err)
                          : apply_project(&request, &imports, &preview, &origin, err);
+}
+
+/* If the files cannot be read with the remembered options, those may be the options of another project. */
+static int stop_before_source(const struct deploy_cluster *cluster, const char *dir, int result)
+{
+    SW_CLEANUP(origin_fini) struct deploy_origin origin = origin_read(cluster, dir);
+
+    check_origin(cluster, &origin);
+    return stop_if_refused(cluster->command, result);
 }
 
 int deploy_project(struct cli *cli, const struct args *typed, struct sw_err *err)
@@ -244,11 +259,11 @@ int deploy_project(struct cli *cli, const struct args *typed, struct sw_err *err
     if (cluster_open(&c, &cluster, err) < 0)
         return err->code;
     if (!inputs_recall(&cluster, name.dir, &recalled))
-        return deploy_print_refusals(&c);
+        return stop_before_source(&cluster, recalled.dir, 1);
     if (deploy_options_complete(typed, &recalled.options, &args, err) < 0)
         return err->code;
     result = source_read_project(&c, &name, &recalled, &source, err) < 0
-                 ? stop_if_refused(&c, err->code)
+                 ? stop_before_source(&cluster, recalled.dir, err->code)
                  : run_project(&source, &cluster, err);
     /* They may be the cause of a failure. A dry run has begun with them. */
     if (result != 0 && !c.is_preview)
@@ -294,10 +309,12 @@ static int run_stack_file(const struct deploy_source *source, struct sw_err *err
     prefetch_lists(source, &cluster);
     if (read_cluster(&cluster, &images, err) < 0)
         return stop_if_refused(c, err->code);
-    origin = origin_read(source, &cluster);
+    origin = origin_read(&cluster, source->dir);
+    check_origin(&cluster, &origin);
 
     plan =
         c->mode == &DOCKER ? plan_as_docker(source, &cluster) : plan_stack_file(source, &cluster);
+    plan_remember(&plan, &origin);
     print_plan(&plan);
 
     result = stop_if_refused(c, check_stack_file(&request, &preview, err));

@@ -9,6 +9,8 @@
 #define OPTION_ENV_FILE \
     { "env-file", 0, OPT_LIST, "strings", "Read variables from this file instead of \".env\"", NULL, NULL, false }
 #define STACK_DEPLOY_OPTIONS(resolve_image) \
+    OPTION_BOOL("allow-empty", 0, "Deploy although variables or secrets that had a value are unset or empty"), \
+    OPTION_BOOL("allow-older", 0, "Deploy although the Git commit is older than the running one"), \
     OPTION_BOOL("prune", 0, "Prune services that are no longer referenced"), \
     { "resolve-image", 0, OPT_STRING, NULL, "Query the registry to resolve image digest and supported platforms (\"always\", \"changed\", \"never\")", resolve_image, NULL, false }, \
     OPTION_BOOL("with-registry-auth", 0, "Send registry authentication details to Swarm agents")

@@ -11,18 +11,13 @@
 
 #include "cli/base/text.h"
 #include "cli/client/process.h"
+#include "cli/project/git_command.h"
 #include "cli/project/path.h"
 #include "common/io/file.h"
 
 #define ARGUMENTS_MAX         32
-#define TIMEOUT_S             60
 #define SUBMODULE_MODE        "160000 "
 #define LFS_POINTER_BYTES_MAX 1024
-
-/* A Git hook that deploys has these variables, and with them "-C" would select the wrong work tree. */
-#define GIT_IN(dir)                                                                                \
-    "env", "-u", "GIT_DIR", "-u", "GIT_WORK_TREE", "-u", "GIT_INDEX_FILE", "LC_ALL=C", "git",      \
-        "--literal-pathspecs", "-C", (dir)
 
 static void on_error_line(void *arg, const char *line)
 {
@@ -42,7 +37,7 @@ static int run(struct project_git *g, const char *const *argv, const struct sw_b
                                    .output = out,
                                    .on_error_line = on_error_line,
                                    .arg = g,
-                                   .timeout_s = TIMEOUT_S };
+                                   .timeout_s = GIT_TIMEOUT_S };
     int r = process_start(&p, argv, (struct process_options){ 0 }, err);
 
     if (r == 0)
@@ -64,18 +59,6 @@ int project_git_ask(const char *dir, const char *const *arguments, const struct 
         argv[n++] = *arguments;
     }
     return run(&g, argv, input, out, err);
-}
-
-char *project_git_commit(const char *dir)
-{
-    const char *const argv[] = { GIT_IN(dir),   "describe",    "--always", "--dirty",
-                                 "--abbrev=40", "--exclude=*", NULL };
-    SW_CLEANUP(project_git_fini) struct project_git g = { 0 };
-    SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
-    struct sw_err ignored;
-    const char *text = run(&g, argv, NULL, &out, &ignored) == 0 ? sw_buf_str(&out) : "";
-
-    return cli_strndup(text, strcspn(text, "\n"));
 }
 
 /* Git creates HEAD with the same umask as the files that it checks out. */

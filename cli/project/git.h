@@ -38,9 +38,6 @@ struct project_git { /* {0} is empty */
 [[nodiscard]] int project_git_ask(const char *dir, const char *const *arguments,
                                   const struct sw_buf *input, struct sw_buf *out,
                                   struct sw_err *err);
-/** project_git_commit() - HEAD of the repository of @dir, with "-dirty" if tracked files differ from it.
- * Return: release with sw_free(); "" if Git does not say. */
-char *project_git_commit(const char *dir);
 /** project_git_parse() - add the records "TAG MODE OBJECT STAGE\tPATH\0" that git-ls-files(1) has printed in
  * @dir to g->tracked, those with skip-worktree to g->sparse, and the submodules to @submodules. Pure. */
 void project_git_parse(struct project_git *g, const char *dir, const struct sw_buf *list,

@@ -3,6 +3,7 @@
  * What is derived from one normalized stack file before it is merged with the others. */
 #include "cli/base/text.h"
 #include "cli/stackfile/stages.h"
+#include "cli/yaml/unset.h"
 #include "common/base/macro.h"
 
 /* A variable of the client takes the place of an empty or missing value. */
@@ -11,15 +12,17 @@ static void put_env(struct yn *env, const char *name, const char *value,
 {
     const char *mine = w->getenv(w->arg, name);
 
-    if ((value == NULL || *value == '\0') && mine != NULL)
-        value = mine;
+    if (value == NULL || *value == '\0') {
+        unset_read(w->unset, name, mine);
+        unset_end_node(w->unset, at);
+        value = mine != NULL ? mine : value;
+    }
     yn_set(env, name, value != NULL ? yn_string(value, at) : yn_new(YN_NULL, at));
 }
 
 static int environment(struct yn *service, const char *dir, const struct compose_world *w,
                        struct sw_err *err)
 {
-    const struct env_source from = { w->getenv, w->hint, w->arg };
     SW_CLEANUP(yn_free_ptr) struct yn *files = NULL;
     SW_CLEANUP(yn_free_ptr) struct yn *own = NULL;
     SW_CLEANUP(yn_free_ptr) struct yn *env = NULL;
@@ -34,16 +37,22 @@ static int environment(struct yn *service, const char *dir, const struct compose
         SW_CLEANUP(sw_free_ptr) char *path = normalize_path(yn_text(f), dir);
         SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
         SW_CLEANUP(strv_fini) struct strv vars = { 0 };
+        struct unset_lookup bare = { { w->getenv, w->hint, w->arg }, w->unset, f };
+        const struct env_source from = unset_env_source(&bare);
         struct sw_err why;
 
         if (w->read(w->arg, path, &text, &why) < 0 ||
             env_file_parse(&text, path, &from, &vars, &why) < 0)
             return yn_fail(f, err, "%s", why.msg);
+        if (vars.n == 0)
+            unset_use_empty_file(w->unset, path, f);
         for (size_t k = 0; k < vars.n; k++) {
             SW_CLEANUP(sw_free_ptr) char *name = NULL;
             const char *value = text_cut(vars.v[k], '=', &name);
 
             put_env(env, name, value, w, f);
+            if (yn_get(own, name) == nullptr)
+                unset_use_entry(w->unset, path, name, yn_text(yn_get(env, name)), f);
         }
     }
     for (size_t i = 0; own != NULL && i < own->n; i++) {

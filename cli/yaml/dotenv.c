@@ -212,8 +212,15 @@ static int read_assignment(struct dotenv *d, struct sw_err *err)
     if (sw_text_hides(name))
         return sw_err_set(err, SW_E_INVALID, SW_TEXT_INVISIBLE);
     if (n > 0 && (*d->at == '\n' || *d->at == '\0')) { /* only a name: use the environment */
-        if (d->lookup(d->arg, name) != NULL)
-            define(d, name, d->lookup(d->arg, name));
+        const char *value = d->lookup(d->arg, name);
+
+        if (value == nullptr) {
+            unset_use_variable(d->table, name, nullptr, d->file, line);
+            return 0;
+        }
+        define(d, name, value);
+        unset_read(d->table, name, value);
+        unset_end_pair(d->table, d->out->v[d->out->n - 1], d->file, line);
         return 0;
     }
     if (n == 0 || (*d->at != '=' && *d->at != ':'))

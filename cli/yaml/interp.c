@@ -76,6 +76,7 @@ static int braced(struct sw_buf *out, const char *body, struct interp *x, struct
     op += colon;
     if (n == 0 || (*op != '\0' && strchr("-?+", *op) == NULL) || (*op == '\0' && colon))
         return 1;
+    unset_read(x->table, name, value);
     if (*op == '+')
         return put_operand(out, given ? op + 1 : "", x, err);
     if (*op == '\0' || given)
@@ -108,8 +109,10 @@ static int one(struct sw_buf *out, const char *s, struct interp *x, struct sw_er
     }
     if (n > 0) {
         SW_CLEANUP(sw_free_ptr) char *name = cli_strndup(s, n);
+        const char *value = x->lookup(x->arg, name);
 
-        if (put_variable(out, name, x->lookup(x->arg, name), false, x, err) < 0)
+        unset_read(x->table, name, value);
+        if (put_variable(out, name, value, false, x, err) < 0)
             return err->code;
     }
     return (int)n;

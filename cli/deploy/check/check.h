@@ -3,6 +3,7 @@
 #ifndef SWARM_CLI_DEPLOY_CHECK_CHECK_H
 #define SWARM_CLI_DEPLOY_CHECK_CHECK_H
 
+#include "cli/deploy/check/preview.h"
 #include "cli/deploy/data/import.h"
 #include "cli/deploy/plan/plan.h"
 #include "cli/deploy/select/contexts.h"
@@ -20,6 +21,10 @@ void check_inputs(const struct deploy_source *s, const struct deploy_choices *ch
 [[nodiscard]] int check_conflicts(const struct deploy_plan *p, struct sw_err *err);
 /** check_external_networks() - without the leader, refuse those that services cannot use. */
 [[nodiscard]] int check_external_networks(const struct deploy_source *s, struct sw_err *err);
+/** check_origin() - refuse another project, unless the stack's name was typed, and an older commit. */
+void check_origin(const struct deploy_cluster *cluster, const struct deploy_origin *o);
+/** check_values() - refuse the loss of a variable's value, or of a secret's content. */
+void check_values(const struct deploy_plan *p, const struct deploy_preview *preview);
 /** check_print_ports() - name the ports that become reachable from other machines. */
 void check_print_ports(const struct deploy_plan *p);
 

@@ -3,6 +3,7 @@
 #ifndef SWARM_CLI_DEPLOY_PLAN_PLAN_H
 #define SWARM_CLI_DEPLOY_PLAN_PLAN_H
 
+#include "cli/deploy/read/origin.h"
 #include "cli/deploy/select/files.h"
 
 struct deploy_plan {
@@ -31,6 +32,8 @@ struct deploy_plan plan_stack_file(const struct deploy_source *source,
 struct deploy_plan plan_project(const struct deploy_mounts *mounts,
                                 const struct deploy_files *files,
                                 const struct deploy_imports *imports);
+/** plan_remember() - complete p->inputs with @origin and the names that have a value, unless @origin is zero. */
+void plan_remember(struct deploy_plan *p, const struct deploy_origin *origin);
 void plan_fini(struct deploy_plan *p);
 
 /** plan_prunes() - whether the deploy removes @service, which the stack has. */

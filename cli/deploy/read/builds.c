@@ -98,7 +98,7 @@ static void add_tag(json_t *build, const char *image)
 static int read_build(const struct compose *c, struct stack_files *files, const struct yn *service,
                       json_t *out, struct sw_err *err)
 {
-    const struct compose_world world = stack_files_world(files);
+    struct compose_world world = stack_files_world(files);
     const struct yn *build = yn_get(service, "build");
     const char *image = yn_text(yn_get(service, "image"));
     json_t *section = NULL;
@@ -108,6 +108,7 @@ static int read_build(const struct compose *c, struct stack_files *files, const 
     if (strchr(image, '@') != NULL)
         return yn_fail(yn_get(service, "image"), err,
                        "an image that is built cannot have a digest");
+    world.unset = files->unset; /* only here does a stack file get the values of bare arguments */
     if (project_build_section(build, files->dir, &world, &section, err) < 0)
         return err->code;
     js_set(out, "build", section);

@@ -48,7 +48,7 @@ int cluster_open(const struct deploy_command *command, struct deploy_cluster *c,
     c->command = command;
     if (cli_client(c->command->cli, &c->client, err) < 0)
         return err->code;
-    url_path(&url, "/stacks/", c->command->stack, "");
+    url_path(&url, "/stacks/", c->command->stack, "?removed=1");
     if (command->may_use_leader) {
         client_prefetch(c->client, "/info");
         client_prefetch(c->client, sw_buf_str(&url));

@@ -14,7 +14,7 @@ struct deploy_cluster {
     struct client *client;
     bool is_swarmd;   /* the daemon is not dockerd */
     bool uses_leader; /* the leader checks and applies the stack */
-    json_t *record;   /* the response to GET /stacks/{name}; NULL if there is none */
+    json_t *record;   /* the response to GET /stacks/{name}?removed=1; NULL if there is none */
 
     /* Of cluster_read(). The maps go from a name to an object of Docker's API. */
     json_t *services, *networks; /* of the stack */

@@ -184,13 +184,14 @@ bool inputs_recall(const struct deploy_cluster *cluster, const char *dir,
     for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++)
         is_complete &= recall(&r, &kinds[i], base);
     recall_uploads(&r, base);
-    sw_free(r.dir);
+    out->dir = r.dir;
     return is_complete;
 }
 
 void inputs_fini(struct deploy_recalled *r)
 {
     strv_fini(&r->options);
+    sw_free(r->dir);
     json_decref(r->inputs);
 }
 

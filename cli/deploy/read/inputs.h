@@ -7,6 +7,7 @@
 
 struct deploy_recalled {
     struct strv options; /* the remembered ones that are not replaced, as words of a command line */
+    char *dir;           /* of the project, with those options */
     json_t *inputs;      /* those and the typed ones, with absolute paths */
 };
 

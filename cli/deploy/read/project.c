@@ -2,6 +2,7 @@
 #include "cli/deploy/read/project.h"
 
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -193,6 +194,10 @@ static int load_tree(struct loading *l, struct deploy_source *s, struct yn **out
         if (text_prefix(x->variables.v[i], "COMPOSE_"))
             unset_use_pair(l->files->unset, x->variables.v[i]);
     }
+    /* Unlike -f and the environment's variable, that of ".env" is not remembered as an option. */
+    if (!args_set(x->args, "file") && getenv("COMPOSE_FILE") == nullptr)
+        unset_use_variable(l->files->unset, "COMPOSE_FILE", compose_getenv(x, "COMPOSE_FILE"),
+                           x->files.v[0], 1);
     for (size_t i = 0; i < x->files.n; i++)
         strv_add(&files, stack_shown_path(x->files.v[i]));
     o.dir = x->dir;

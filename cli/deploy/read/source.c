@@ -223,9 +223,10 @@ int source_read_project(const struct deploy_command *c, const struct project_nam
 
     s->command = c;
     if (check_loaded(c, &l, project_read(s, name, recalled, &l.files, &l.compose, err)) < 0 ||
-        convert_with_our_keys(s, &l, err) < 0)
+        convert_with_our_keys(s, &l, err) < 0 || read_builds(s, &l, err) < 0)
         return err->code;
-    return read_builds(s, &l, err);
+    s->uses = variables_uses(s, &l.files);
+    return 0;
 }
 
 int source_read_stack_file(const struct deploy_command *c, struct deploy_source *s,
@@ -243,7 +244,10 @@ int source_read_stack_file(const struct deploy_command *c, struct deploy_source 
     json_array_foreach(s->services, i, spec) check_differences(
         s, yn_get(yn_get(l.compose.root, "services"), js_str(spec, "Name") + strlen(c->stack) + 1),
         spec);
-    return read_builds(s, &l, err);
+    if (read_builds(s, &l, err) < 0)
+        return err->code;
+    s->uses = variables_uses(s, &l.files);
+    return 0;
 }
 
 int source_read_as_docker(const struct deploy_command *c, struct deploy_source *s,
@@ -278,6 +282,7 @@ void source_fini(struct deploy_source *s)
     json_decref(s->by_name);
     json_decref(s->awaited);
     json_decref(s->relative);
+    json_decref(s->uses);
     json_decref(s->project.inputs);
     strv_fini(&s->project.inactive);
     strv_fini(&s->project.exposing);

@@ -39,6 +39,7 @@ struct deploy_source {
     json_t *by_name;  /* service -> element of @services */
     json_t *awaited;  /* the result of compose_awaited() */
     json_t *relative; /* the result of adapt_relative_mounts() */
+    json_t *uses;     /* of variables and secrets, as in values.h; NULL for Docker's behaviour */
 };
 
 /* The three ways to read a source. @out: zero; release with source_fini() also after a failure.

@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/deploy/read/variables.h"
 
+#include <string.h>
 #include <sys/stat.h>
 
+#include "cli/base/base64.h"
+#include "cli/deploy/read/values.h"
+#include "cli/project/path.h"
 #include "cli/yaml/unset.h"
+#include "common/base/bytes.h"
 
 #define VARIABLES_MAX 100 /* named in one refusal */
 
@@ -55,4 +60,43 @@ void variables_check(const struct deploy_command *c, const struct stack_files *f
             "ENV_FILE in %s to its own path.\n"
             "  To use both, pass --env-file for .env first, and then for the other.",
             args_set(c->args, "env-file") ? "--env-file" : "COMPOSE_ENV_FILES", file);
+}
+
+/* With an empty variable, `echo "$KEY" >key` writes a newline. */
+static bool is_blank(const char *base64)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf data = SW_BUF_INIT;
+    bool blank;
+
+    (void)base64_decode(base64, &data);
+    blank = strspn(sw_buf_str(&data), " \t\r\n") == data.len;
+    sw_explicit_bzero(data.data, data.len);
+    return blank;
+}
+
+json_t *variables_uses(const struct deploy_source *s, const struct stack_files *files)
+{
+    json_t *uses = json_object(), *each;
+    const char *path;
+    size_t i;
+
+    (void)json_object_set(uses, VALUES_VARIABLES, unset_uses(files->unset));
+    json_array_foreach(s->secrets, i, each)
+    {
+        const char *name = js_str(each, "Name");
+
+        if (js_get(each, "Data") != nullptr)
+            (void)json_object_set_new(
+                js_obj(uses, VALUES_SECRETS), name,
+                is_blank(js_str(each, "Data"))
+                    ? js_string(deploy_position(s->command, "secret", name, ""))
+                    : json_true());
+    }
+    json_object_foreach(unset_file_uses(files->unset), path, each)
+    {
+        SW_CLEANUP(sw_free_ptr) char *relative = project_relative(s->dir, path);
+
+        (void)json_object_set(uses, relative, each);
+    }
+    return uses;
 }

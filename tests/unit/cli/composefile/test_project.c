@@ -36,6 +36,7 @@ static int read_file(void *arg, const char *path, struct sw_buf *out, struct sw_
         { "/p/self.yaml", "include: [self.yaml]" },
         { "/p/db.yaml", "services: {db: {image: other}}" },
         { "/p/two.yaml", "services: {db: {image: other}}\n---\nservices: {db: {user: u}}" },
+        { "/p/blank.env", "B=\nBARE\n" },
         { "/p/own.env", "URL=db:${PORT}" },
         { "/p/vars/.env",
           "UNUSED=$NOBODY\nAUTH=u:${password}\nURL=$AUTH@db\nKEY=abc$DEF\nE=$GONE\nE=\n" },
@@ -363,6 +364,60 @@ static void expect_unset(const char *one, const char *two, const char *expected)
     assert_int_equal(warnings, 0);
 }
 
+static void put_uses(struct sw_buf *text, json_t *uses)
+{
+    SW_CLEANUP(strv_fini) struct strv names = { 0 };
+
+    js_sorted_keys(uses, &names);
+    for (size_t i = 0; i < names.n; i++) {
+        json_t *use = json_object_get(uses, names.v[i]);
+
+        sw_buf_printf(text, "%s%s%s%s", text->len > 0 ? " " : "", names.v[i],
+                      json_is_string(use) ? "@" : "", js_text(use));
+        if (json_is_object(use))
+            put_uses(text, use);
+    }
+}
+
+static void variables_with_a_default_or_a_bare_name_are_listed_if_they_take_effect(void **)
+{
+    static const char *const rows[][3] = {
+        { WEB "    command: ${A:-a} ${SET:-$B} ${C:+c} $$D", NULL, "A@one:4 C@one:4 SET" },
+        { WEB "    environment: [A, SET]\n    build: {args: [B]}", NULL, "A@one:4 B@one:5 SET" },
+        { WEB "    user: ${A:-a}\n    environment: [B]", WEB "    user: u\n    environment: [B=b]",
+          "" },
+        { WEB "  tool: {image: i, user: $SET, profiles: [dev]}\nx-a: ${A:-a}", NULL, "" },
+        { WEB "    secrets: [s]\nsecrets: {s: {environment: SET}}", NULL, "SET" },
+        { "include: [vars/url.yaml]", NULL,
+          "AUTH E@/p/vars/url.yaml:1 URL password@/p/vars/.env:2" },
+        { WEB "    env_file: [{path: no.env, required: false}]", NULL, "/p/no.env@one:4" },
+        { WEB "    env_file: a.env\n    environment: [A=own]", NULL, "SET /p/a.env B SET" },
+        { WEB "    env_file: [a.env, blank.env]", NULL,
+          "BARE@/p/blank.env:2 SET /p/a.env A B@one:4 SET /p/blank.env B@one:4" },
+        { WEB "    env_file: [{path: blank.env, format: raw}]", NULL,
+          "BARE@one:4 /p/blank.env B@one:4" },
+    };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++) {
+        json_auto_t *table = json_object();
+        const struct compose_world world = { lookup, read_file, warn, NULL, NULL, table };
+        struct project_options o = { .name = "", .dir = "/p", .for_stack = true, .world = &world };
+        SW_CLEANUP(strv_fini) struct strv paths = { 0 };
+        SW_CLEANUP(yn_free_ptr) struct yn *root = NULL;
+        SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+        struct sw_err err;
+
+        first = rows[i][0];
+        second = rows[i][1];
+        text_split(second != NULL ? "one two" : "one", ' ', &o.files);
+        assert_int_equal(project_load_tree(&o, &paths, &root, &err), 0);
+        strv_fini(&o.files);
+        put_uses(&text, unset_uses(table));
+        put_uses(&text, unset_file_uses(table));
+        assert_string_equal(sw_buf_str(&text), rows[i][2]);
+    }
+}
+
 static void unset_variables_that_take_effect_are_found(void **state)
 {
     (void)state;
@@ -409,6 +464,7 @@ int main(void)
         cmocka_unit_test(errors_have_file_and_line),
         cmocka_unit_test(service_is_converted_to_a_create_request),
         cmocka_unit_test(printed_yaml_loads_to_the_same_model),
+        cmocka_unit_test(variables_with_a_default_or_a_bare_name_are_listed_if_they_take_effect),
         cmocka_unit_test(unset_variables_that_take_effect_are_found),
         cmocka_unit_test(unset_variables_without_effect_do_not_count),
     };
