@@ -96,7 +96,8 @@ struct manager {
     struct view *view;
     struct view_observer observer;
     struct store *store;
-    size_t deleted_bytes; /* of files, since the heap was last trimmed */
+    size_t deleted_bytes;  /* of files, since the heap was last trimmed */
+    size_t uploaded_bytes; /* of chunks, since the last snapshot that they have caused */
     struct sw_timer trim_timer;
     struct proposer *proposer;
     struct sw_turn_queue *turns; /* for all long jobs */

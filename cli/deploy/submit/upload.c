@@ -156,14 +156,39 @@ static int send_in_turn(const struct deploy_cluster *cluster, struct upload *u, 
     return r;
 }
 
-static int send_chunks(const struct deploy_cluster *cluster, json_t *chunks, const json_t *missing,
-                       bool is_first, struct sw_err *err)
+/* Until this deploy is submitted, nothing refers to its indexes. */
+static int refuse_for_room(const struct deploy_cluster *cluster, const struct deploy_files *files,
+                           size_t needed_bytes, size_t room_bytes, struct sw_err *err)
+{
+    const json_t *index;
+    size_t i;
+
+    json_array_foreach(files->parts, i, index)
+    {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+        struct sw_err ignored; /* the leader removes it after an hour */
+
+        url_path(&url, "/secrets/", js_str(index, "Name"), "");
+        (void)client_call(cluster->client, "DELETE", sw_buf_str(&url), nullptr, nullptr, &ignored);
+    }
+    return sw_err_set(err, SW_E_INVALID,
+                      "the new ones take %zu MiB, and beside the mounted files of all stacks the "
+                      "managers have room for %zu MiB. Build large content into an image, or "
+                      "remove a stack",
+                      (needed_bytes >> 20) + 1, room_bytes >> 20);
+}
+
+static int send_chunks(const struct deploy_cluster *cluster, const struct deploy_files *files,
+                       const json_t *plan, bool is_first, struct sw_err *err)
 {
     SW_CLEANUP(upload_fini) struct upload u = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    const size_t room_bytes = (size_t)js_int(plan, "Room");
 
     url_path(&url, "/stacks/", cluster->command->stack, "/chunks");
-    compress_missing(chunks, missing, &u);
+    compress_missing(files->chunks, js_get(plan, "Missing"), &u);
+    if (room_bytes != 0 && u.total_bytes > room_bytes)
+        return refuse_for_room(cluster, files, u.total_bytes, room_bytes, err);
     progress_init(&u.progress, stdout,
                   args_bool(cluster->command->args, "quiet") || u.total_bytes < PROGRESS_BYTES_MIN);
     show_upload(&u);
@@ -187,7 +212,7 @@ static int send_missing(const struct deploy_cluster *cluster, const struct deplo
             return err->code;
         attempts = js_len(answer, "Missing") < fewest ? 1 : attempts + 1;
         fewest = SW_MIN(fewest, js_len(answer, "Missing"));
-        if (send_chunks(cluster, files->chunks, js_get(answer, "Missing"), is_first, err) == 0)
+        if (send_chunks(cluster, files, answer, is_first, err) == 0)
             return 0;
         if (poll_request_failed(err) != POLL_NO_ANSWER || attempts == ATTEMPTS_MAX)
             return err->code;

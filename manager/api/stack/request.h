@@ -36,6 +36,7 @@ struct stack_request {
 
     json_t *refusals, *missing, *objects; /* the members of the plan */
     uint64_t serial, revision;            /* set by stack_commit() */
+    size_t room_bytes;                    /* set by stack_upload_indexes(); 0: enough */
 };
 
 /** stack_request_init() - set up the members from @draft on, once those before it are set. */
@@ -86,7 +87,8 @@ void stack_copy_commit(const struct stack_request *r, Swarm__V1__Stack *s, struc
 /* ---- upload.c -------------------------------------------------------------------------------- */
 
 /** stack_upload_indexes() - add those "Secrets" of r->body to @x that are not stored yet. If there are none, r->missing
- * has the chunks that they lack. Return: 0; SW_E_INVALID; SW_E_CONFLICT if a name is taken. */
+ * has the chunks that they lack, and r->room_bytes how large these may be together.
+ * Return: 0; SW_E_INVALID; SW_E_CONFLICT if a name is taken. */
 [[nodiscard]] int stack_upload_indexes(struct stack_request *r, struct txn *x, struct sw_err *err);
 /** stack_upload_chunks() - read a few streams at *@at, advance it towards @end, and add the new chunks to @x.
  * Return: 0; as sw_chunk_expand(). */

@@ -79,6 +79,7 @@ static void reply_plan(struct submission *s)
         (void)json_object_update_new(plan, json_pack("{s:I,s:I}", "Serial", (json_int_t)r->serial,
                                                      "Revision", (json_int_t)r->revision));
     state_put_int(plan, "Restores", (int64_t)r->restores);
+    state_put_int(plan, "Room", (int64_t)r->room_bytes);
     if (s->stage != INDEXES && json_array_size(r->refusals) + json_array_size(r->missing) > 0)
         http_set_refused(s->req);
     http_reply_json(s->req, 200, plan);

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "common/base/id.h"
+#include "common/base/macro.h"
+#include "common/crypto/backup.h"
 #include "common/crypto/secret.h"
 #include "common/project/chunks.h"
 #include "common/rules/service/project_files.h"
@@ -13,6 +15,9 @@
 /* In one turn of the loop. */
 #define STEP_BYTES  ((size_t)512 << 10) /* uncompressed */
 #define STEP_CHUNKS 100
+
+/* For the chunks of all stacks, so that the cluster state still fits into a backup. */
+constexpr size_t STORED_BYTES_MAX = SW_BACKUP_MAX_BYTES / 4 * 3;
 
 static int add_index(struct stack_request *r, const json_t *body, struct txn *x, struct sw_err *err)
 {
@@ -41,6 +46,15 @@ static int add_index(struct stack_request *r, const json_t *body, struct txn *x,
     return 0;
 }
 
+/* One request is always allowed, so that a full cluster still takes an ordinary change. */
+static size_t room_for_chunks(const struct view *v)
+{
+    size_t left = STORED_BYTES_MAX;
+
+    resource_each(chunk, v, RESOURCE_STACK_CHUNK) left -= SW_MIN(left, chunk->payload.len);
+    return SW_MAX(left, SW_CHUNKS_UPLOAD_BYTES_MAX);
+}
+
 int stack_upload_indexes(struct stack_request *r, struct txn *x, struct sw_err *err)
 {
     const json_t *all = json_object_get(r->body, "Secrets"), *each;
@@ -56,6 +70,8 @@ int stack_upload_indexes(struct stack_request *r, struct txn *x, struct sw_err *
             return err->code;
         txn_mark(x);
     }
+    if (json_array_size(r->missing) > SW_CHUNKS_UPLOAD_BYTES_MAX / SW_CHUNK_BYTES_MAX)
+        r->room_bytes = room_for_chunks(r->a->view);
     return 0;
 }
 

@@ -58,6 +58,13 @@ static int copy_table(sqlite3 *to, sqlite3 *from, const char *table, struct sw_e
     return rc == SQLITE_DONE ? 0 : failed(rc, table, err);
 }
 
+/* Tasks and chunks can be most of the state, and no other object depends on them. */
+static bool is_needed_for_check(enum view_kind kind, const void *msg)
+{
+    return kind == VIEW_RESOURCE ? ((const Swarm__V1__Resource *)msg)->type != RESOURCE_STACK_CHUNK
+                                 : kind != VIEW_TASK;
+}
+
 static int load_objects(struct store *s, sqlite3 *from, enum view_kind kind, struct sw_err *err)
 {
     SW_CLEANUP(finalize_ptr) sqlite3_stmt *stmt = NULL;
@@ -74,7 +81,7 @@ static int load_objects(struct store *s, sqlite3 *from, enum view_kind kind, str
             pb_free(msg);
             return err->code;
         }
-        if (kind == VIEW_TASK && s->drops_tasks) {
+        if (s->is_for_check && !is_needed_for_check(kind, msg)) {
             pb_free(msg);
         } else if (view_load(s->view, kind, msg) < 0) {
             pb_free(msg);
@@ -147,7 +154,7 @@ static int load(struct store *s, const void *data, size_t len, struct sw_err *er
     return r;
 }
 
-static int new_store(struct store **out, const void *data, size_t len, bool drops_tasks,
+static int new_store(struct store **out, const void *data, size_t len, bool is_for_check,
                      struct sw_err *err)
 {
     struct view *view = view_new();
@@ -155,7 +162,7 @@ static int new_store(struct store **out, const void *data, size_t len, bool drop
     int r = view != NULL ? store_new(&s, view, err) : sw_err_set(err, -ENOMEM, "create a view");
 
     if (s != NULL) {
-        s->drops_tasks = drops_tasks;
+        s->is_for_check = is_for_check;
         r = load(s, data, len, err);
     }
     if (s == NULL || r < 0) {

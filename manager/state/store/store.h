@@ -60,8 +60,8 @@ bool store_is_applying(const struct store *s);
  * SW_E_INTERNAL.
  */
 [[nodiscard]] int store_load(struct store **out, const void *data, size_t len, struct sw_err *err);
-/** store_check() - check that store_load() would succeed, without keeping the tasks in memory. Any
- * thread. Return: as store_load(). */
+/** store_check() - check that store_load() would succeed, without keeping the tasks and the chunks in
+ * memory. Any thread. Return: as store_load(). */
 [[nodiscard]] int store_check(const void *data, size_t len, struct sw_err *err);
 /** store_swap() - exchange the state of @s with that of @loaded, which came from store_load(), in
  * constant time. The observers of the view of @s get on_reset. */

@@ -11,7 +11,7 @@ struct store {
     struct statements st;
     struct view *view;
     bool owns_view;                  /* it came from store_load() */
-    bool drops_tasks;                /* it only serves store_check() */
+    bool is_for_check;               /* it only serves store_check() */
     Swarm__V1__Transaction *pending; /* accepted and in db, but not yet completely in the view */
     uint64_t pending_index;
 };
