@@ -201,6 +201,7 @@ void project_items_fini(struct project_items *items)
     for (size_t i = 0; i < items->n; i++) {
         pb_free(items->v[i]->entry);
         sw_free(items->v[i]->link);
+        sw_free(items->v[i]->staged);
         sw_free(items->v[i]);
     }
     sw_free(items->v);

@@ -40,37 +40,58 @@ static bool may_be_crontab(struct sw_buf *content)
     return false;
 }
 
-/* Return: its modification time in nanoseconds; -1 if the peer lacks it. */
-static int64_t open_in_peer(struct project_file *f, const char *peer, const char *path)
+void project_peers_fini(struct project_peers *p)
 {
-    SW_CLEANUP(sw_close_ptr) int root = open(peer, O_PATH | O_DIRECTORY | O_CLOEXEC);
-
-    if (root < 0 || project_file_open(f, root, path) < 0 || f->st.st_mode == 0)
-        return -1;
-    return f->st.st_mtim.tv_sec * SW_NS_PER_S + f->st.st_mtim.tv_nsec;
+    for (size_t i = 0; i < p->n; i++)
+        sw_close_ptr(&p->dirs[i]);
+    sw_free(p->dirs);
+    *p = (struct project_peers){ 0 };
 }
 
-bool project_link_from_peer(const struct project_update *u, const struct project_item *it, int dir,
-                            const char *name)
+/* The files of a directory mostly follow each other, so its path is resolved once for them. */
+static void enter_directory(struct project_peers *p, const struct project_update *u,
+                            const struct project_item *dir)
+{
+    project_peers_fini(p);
+    p->dir = dir;
+    p->dirs = sw_calloc(u->peers.n, sizeof(*p->dirs));
+    for (; p->n < u->peers.n; p->n++) {
+        SW_CLEANUP(sw_close_ptr)
+        int root = open(u->peers.v[p->n], O_PATH | O_DIRECTORY | O_CLOEXEC);
+
+        p->dirs[p->n] =
+            root < 0 ? -1 : project_open_dir(root, dir != nullptr ? dir->entry->path : ".");
+    }
+}
+
+static int64_t modified_ns(const struct stat *st)
+{
+    return st->st_mtim.tv_sec * SW_NS_PER_S + st->st_mtim.tv_nsec;
+}
+
+bool project_link_from_peer(struct project_peers *p, const struct project_update *u,
+                            const struct project_item *it, int dir, const char *name)
 {
     const Swarm__V1__ProjectEntry *e = it->entry;
     int64_t latest_ns = 0;
+    struct stat st;
 
     if (u->peers.n == 0 || e->size == 0)
         return false;
+    if (p->n == 0 || p->dir != it->parent)
+        enter_directory(p, u, it->parent);
     for (size_t i = 0; i < u->n_own_peers; i++) {
-        PROJECT_FILE(f);
-        const int64_t changed_ns = open_in_peer(&f, u->peers.v[i], e->path);
-
-        latest_ns = SW_MAX(latest_ns, changed_ns);
+        if (p->dirs[i] >= 0 &&
+            fstatat(p->dirs[i], basename(e->path), &st, AT_SYMLINK_NOFOLLOW) == 0)
+            latest_ns = SW_MAX(latest_ns, modified_ns(&st));
     }
-    for (size_t i = 0; i < u->peers.n; i++) {
+    for (size_t i = 0; i < p->n; i++) {
         SW_CLEANUP(sw_buf_fini) struct sw_buf content = SW_BUF_INIT;
         PROJECT_FILE(f);
 
-        if (open_in_peer(&f, u->peers.v[i], e->path) >= latest_ns && f.st.st_mode == e->mode &&
-            f.st.st_uid == u->uid && f.st.st_gid == u->gid &&
-            project_file_read_same(&f, e, &content))
+        if (p->dirs[i] >= 0 && project_file_open(&f, p->dirs[i], basename(e->path)) == 0 &&
+            modified_ns(&f.st) >= latest_ns && f.st.st_mode == e->mode && f.st.st_uid == u->uid &&
+            f.st.st_gid == u->gid && project_file_read_same(&f, e, &content))
             return !may_be_crontab(&content) && project_file_link(&f, dir, name) == 0;
     }
     return false;

@@ -58,8 +58,11 @@ struct project_item {
     bool has_children;
     bool unsent; /* see SW_PROJECT_UID_UNSENT */
     /* For update.c: */
-    bool needed;  /* it must exist, for the mount or for a change below it */
-    bool missing; /* it is needed, and the disk lacks it or has another type there */
+    char *staged;   /* its path in the staging directory, if it has changed */
+    bool is_nested; /* it is staged inside its parent, with its final owner and mode */
+    bool is_placed; /* the staged entry has been moved to its path, maybe with its parent */
+    bool needed;    /* it must exist, for the mount or for a change below it */
+    bool missing;   /* it is needed, and the disk lacks it or has another type there */
     bool changed;
     bool ignored; /* it stands for a file that was not sent, or it or its parent has a conflict */
     bool resets;  /* the disk lacks the mount, or a permission replaces it or its parent */
@@ -178,10 +181,17 @@ char *project_permission_name(const char *path);
 
 /* ---- peers.c ---- */
 
+struct project_peers { /* zero at first */
+    const struct project_item *dir;
+    int *dirs; /* that directory in each peer; negative if it lacks it */
+    size_t n;
+};
+
+void project_peers_fini(struct project_peers *p);
 /** project_link_from_peer() - create @name in @dir as a hard link to the regular file @it of one of u->peers.
  * Return: false if none is suitable, or the link fails. */
-bool project_link_from_peer(const struct project_update *u, const struct project_item *it, int dir,
-                            const char *name);
+bool project_link_from_peer(struct project_peers *p, const struct project_update *u,
+                            const struct project_item *it, int dir, const char *name);
 
 /* ---- import.c ---- */
 

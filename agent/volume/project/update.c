@@ -39,9 +39,12 @@ struct update {
     struct project_update *u;
     struct project_volume v;
     struct project_items items;
-    size_t n_deletions;         /* the first of the pending entries */
-    int records, staging, kept; /* directories */
-    unsigned kept_number;       /* the name of the last */
+    struct project_peers peers;
+    size_t n_deletions;              /* the first of the pending entries */
+    int records, staging, kept;      /* directories */
+    const struct project_item *nest; /* see staged_dir() */
+    int nest_fd;
+    unsigned kept_number; /* the name of the last */
     unsigned syncs;
     bool compared, has_data; /* see has_data() */
     struct sw_strs replaced; /* the files with a conflict that the user has named */
@@ -376,36 +379,83 @@ static int drop_new_conflicts(struct update *x)
 
 /* ---- staging --------------------------------------------------------------------------------- */
 
-/* @name, here and below, is that of the item in the staging directory. */
-static int each_change(struct update *x, int (*act)(struct update *x, const struct project_item *it,
-                                                    const char *name))
+static int each_change(struct update *x, int (*act)(struct update *x, struct project_item *it))
 {
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < x->items.n; i++) {
-        SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%zu", i);
-
         if (x->items.v[i]->changed)
-            r = x->u->canceled ? -ECANCELED : act(x, x->items.v[i], name);
+            r = x->u->canceled ? -ECANCELED : act(x, x->items.v[i]);
     }
     return r;
 }
 
-static int stage_item(struct update *x, const struct project_item *it, const char *name)
+/* A new directory is staged with its content, so that one rename puts all of it in place. That needs a sync of the file
+ * system, which a small update avoids. */
+static void choose_staged_paths(struct update *x)
+{
+    const bool nests = x->v.manifest->n_pending - x->n_deletions > FSYNCS_MAX;
+
+    for (size_t i = 0; i < x->items.n; i++) {
+        struct project_item *it = x->items.v[i];
+        const struct project_item *dir = it->parent;
+
+        if (!it->changed)
+            continue;
+        it->is_nested = nests && dir != nullptr && dir->changed && (dir->missing || dir->is_nested);
+        it->staged = it->is_nested ? sw_asprintf("%s/%s", dir->staged, basename(it->entry->path))
+                                   : sw_asprintf("%zu", i);
+        if (it->is_nested)
+            sync_all_in_step(x);
+    }
+}
+
+/* Return: the directory that has the staged @it, borrowed until the next call; -errno. */
+static int staged_dir(struct update *x, const struct project_item *it)
+{
+    if (!it->is_nested)
+        return x->staging;
+    if (x->nest != it->parent) {
+        sw_close_ptr(&x->nest_fd);
+        x->nest = it->parent;
+        x->nest_fd = project_open_dir(x->staging, it->parent->staged);
+    }
+    return x->nest_fd;
+}
+
+static int stage_file(struct update *x, const struct project_item *it, int dir, const char *name)
 {
     SW_CLEANUP(sw_close_ptr) int fd = -1;
     int r;
 
-    if (it->link != NULL)
-        return symlinkat(it->link, x->staging, name) < 0 ? -errno : 0;
-    if (S_ISDIR(it->entry->mode))
-        return mkdirat(x->staging, name, 0700) < 0 ? -errno : 0;
     /* A file that replaces another may get its owner and mode. */
-    if (it->missing && project_link_from_peer(x->u, it, x->staging, name))
+    if (it->missing && project_link_from_peer(&x->peers, x->u, it, dir, name))
         return 0;
-    fd = openat(x->staging, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    fd = openat(dir, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     r = fd < 0 ? -errno : project_item_write(&x->items, it, fd);
-    return r < 0 ? r : sync_in_step(x, fd);
+    if (r < 0)
+        return r;
+    if (it->is_nested &&
+        (fchown(fd, x->u->uid, x->u->gid) < 0 || fchmod(fd, it->entry->mode & ALLPERMS) < 0))
+        return -errno;
+    return sync_in_step(x, fd);
+}
+
+static int set_attributes(struct update *x, int dir, const char *name, const struct stat *old,
+                          mode_t mode);
+
+static int stage_item(struct update *x, struct project_item *it)
+{
+    const char *name = basename(it->staged);
+    const int dir = staged_dir(x, it);
+
+    if (dir < 0)
+        return dir;
+    if (S_ISREG(it->entry->mode))
+        return stage_file(x, it, dir, name);
+    if ((it->link != NULL ? symlinkat(it->link, dir, name) : mkdirat(dir, name, 0700)) < 0)
+        return -errno;
+    return it->is_nested ? set_attributes(x, dir, name, &(struct stat){ 0 }, it->entry->mode) : 0;
 }
 
 static int stage(struct update *x)
@@ -414,6 +464,7 @@ static int stage(struct update *x)
 
     if (x->v.was_interrupted)
         sync_all_in_step(x);
+    choose_staged_paths(x);
     if (r >= 0)
         r = copy_tree_remove(x->records, STAGING);
     if (r >= 0)
@@ -611,7 +662,7 @@ static int set_attributes(struct update *x, int dir, const char *name, const str
     return project_file_chmod(&f, mode);
 }
 
-static int put_item(struct update *x, const struct project_item *it, const char *name)
+static int put_item(struct update *x, struct project_item *it)
 {
     const Swarm__V1__ProjectEntry *e = it->entry;
     const Swarm__V1__ProjectEntry *base = project_manifest_entry(&x->v, e->path);
@@ -619,10 +670,11 @@ static int put_item(struct update *x, const struct project_item *it, const char 
     PROJECT_FILE(f);
     int r = dir < 0 ? dir : project_file_open(&f, dir, basename(e->path));
     const mode_t mode = merge_modes(f.st.st_mode, base->mode, e->mode);
+    const int from = staged_dir(x, it);
     int room;
 
-    if (r < 0)
-        return r;
+    if (r < 0 || from < 0)
+        return r < 0 ? r : from;
     if ((f.st.st_mode & S_IFMT) == (e->mode & S_IFMT) &&
         (project_same_content(base, e) || project_file_matches(&f, e))) {
         if (mode == f.st.st_mode)
@@ -635,13 +687,21 @@ static int put_item(struct update *x, const struct project_item *it, const char 
         sync_all_in_step(x);
         return set_attributes(x, dir, basename(e->path), &f.st, mode);
     }
-    r = room < 0 ? room : set_attributes(x, x->staging, name, &f.st, mode);
+    r = room < 0 ? room : set_attributes(x, from, basename(it->staged), &f.st, mode);
     if (r < 0)
         return r;
-    if (renameat2(x->staging, name, dir, basename(e->path),
+    if (renameat2(from, basename(it->staged), dir, basename(e->path),
                   room == OVERWRITE ? 0 : RENAME_NOREPLACE) < 0)
         return -errno;
+    it->is_placed = true;
     return sync_in_step(x, dir);
+}
+
+/* If a task has created the directory meanwhile, its staged entries are moved one by one. */
+static int put_unless_placed(struct update *x, struct project_item *it)
+{
+    it->is_placed = it->is_nested && it->parent->is_placed;
+    return it->is_placed ? 0 : put_item(x, it);
 }
 
 static int commit(struct update *x)
@@ -655,7 +715,7 @@ static int commit(struct update *x)
         r = x->u->canceled ? -ECANCELED : delete_entry(x, base);
         base->mode = 0;
     }
-    return r < 0 ? r : each_change(x, put_item);
+    return r < 0 ? r : each_change(x, put_unless_placed);
 }
 
 static int record(struct update *x)
@@ -751,9 +811,11 @@ static void update_fini(struct update *x)
     if (x->staging >= 0)
         (void)copy_tree_remove(x->records, STAGING);
     sw_close_ptr(&x->kept);
+    sw_close_ptr(&x->nest_fd);
     sw_close_ptr(&x->staging);
     sw_close_ptr(&x->records);
     sw_strs_fini(&x->replaced);
+    project_peers_fini(&x->peers);
     project_items_fini(&x->items);
     project_volume_close(&x->v);
 }
@@ -764,7 +826,8 @@ int project_update(struct project_update *u, struct sw_err *err)
         plan,   stage,          end_step, drop_new_conflicts, commit, keep_written_previous,
         record, take_ownership, end_step
     };
-    SW_CLEANUP(update_fini) struct update x = { .u = u, .records = -1, .staging = -1, .kept = -1 };
+    SW_CLEANUP(update_fini)
+    struct update x = { .u = u, .records = -1, .staging = -1, .kept = -1, .nest_fd = -1 };
     int r = project_volume_open(&x.v, u->volume, u->check_only ? LOCK_SH : LOCK_EX);
     bool keeps_files;
 

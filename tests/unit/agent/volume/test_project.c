@@ -34,8 +34,9 @@ static struct {
     unsigned link_in;       /* the same, until a task replaces files/d with a link */
     const char *late_write; /* a task writes this file at the next sync */
     unsigned seed;
-    size_t chunk_bytes; /* 0: archives are not compressed */
-    uint64_t revision;  /* gives an equal archive another version */
+    size_t chunk_bytes;        /* 0: archives are not compressed */
+    uint64_t revision;         /* gives an equal archive another version */
+    const char *mkdir_at_sync; /* a task creates it during the next sync */
     uint32_t uid;
     bool read_only, offline, check_only, is_outdated;
     const char *mount_point, *peer;
@@ -62,6 +63,8 @@ int __wrap_fsync(int fd)
         assert_int_equal(rename("v/files/d", "v/files/moved"), 0);
         assert_int_equal(symlink("../../outside", "v/files/d"), 0);
     }
+    if (t.mkdir_at_sync != nullptr)
+        assert_int_equal(mkdir(sw_steal(t.mkdir_at_sync), 0755), 0);
     errno = EIO;
     return t.fail_in > 0 && --t.fail_in == 0 ? -1 : 0;
 }
@@ -1026,6 +1029,67 @@ static void files_do_not_depend_on_where_the_chunks_end(void **)
     }
 }
 
+/* More entries than an update syncs one by one. Return: for sw_free(). */
+static char *large_tree(void)
+{
+    struct sw_buf words = SW_BUF_INIT;
+
+    sw_buf_puts(&words, "/ /a=1 /new/ /new/deep/ /new/deep/run*2 /new/link>../a");
+    for (int i = 0; i < 40; i++)
+        sw_buf_printf(&words, " /new/n%d=%d", i, i);
+    return (char *)words.data;
+}
+
+static void check_large_tree(void)
+{
+    static const char *const owned[] = { "v/files/new/deep", "v/files/new/deep/run",
+                                         "v/files/new/link" };
+
+    assert_string_equal(get("v/files/new/n39"), "=39");
+    assert_string_equal(get("v/files/new/link"), ">../a");
+    assert_int_equal(stat_of("v/files/new/deep").st_mode, S_IFDIR | 0755);
+    assert_int_equal(stat_of("v/files/new/deep/run").st_mode, S_IFREG | 0755);
+    assert_int_equal(stat_of("v/files/new/n0").st_mode, S_IFREG | 0644);
+    for (size_t i = 0; i < SW_ARRAY_LEN(owned); i++)
+        assert_int_equal(stat_of(owned[i]).st_uid, t.uid);
+    assert_int_equal(project_compare("v", &(size_t){ 0 }), SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
+}
+
+static void large_directory_takes_few_steps_and_survives_a_failure_of_each(void **)
+{
+    SW_CLEANUP(sw_free_ptr) char *words = large_tree();
+    unsigned step = 0;
+
+    t.uid = getuid() == 0 ? 1000 : getuid();
+    for (int r = -EIO; r < 0;) {
+        new_volume();
+        update("/ /a=1");
+        t.fail_in = ++step;
+        r = update_at("files", words);
+        t.fail_in = 0;
+        update(words);
+        check_large_tree();
+    }
+    assert_in_range(step, 2, 15);
+    t.read_only = true;
+    assert_int_equal(rename("v", t.peer = "peer"), 0);
+    new_volume();
+    update(words);
+    check_large_tree();
+    assert_int_equal(links_of("v/files/new/deep/run"), 2);
+}
+
+static void large_directory_is_merged_with_one_that_a_task_has_just_created(void **)
+{
+    SW_CLEANUP(sw_free_ptr) char *words = large_tree();
+
+    update("/ /a=1");
+    t.mkdir_at_sync = "v/files/new";
+    update(words);
+    assert_null(t.mkdir_at_sync);
+    check_large_tree();
+}
+
 static void crontab_is_not_shared(void **state)
 {
     const char *files =
@@ -1070,6 +1134,8 @@ int main(void)
         TEST(link_that_replaces_a_subpath_is_not_mounted),
         TEST(only_files_with_equal_content_and_mode_are_shared_with_a_peer),
         TEST(files_do_not_depend_on_where_the_chunks_end),
+        TEST(large_directory_takes_few_steps_and_survives_a_failure_of_each),
+        TEST(large_directory_is_merged_with_one_that_a_task_has_just_created),
         TEST(crontab_is_not_shared),
         TEST(invalid_archives_change_nothing),
         TEST(listing_is_checked_but_never_installed),
