@@ -270,11 +270,11 @@ def test_all_files_that_a_checkout_lacks_are_refused_together(lab, tmp_path):
 
 
 def test_a_project_just_below_the_limits_arrives(lab, tmp_path):
-    large = os.urandom(22 << 20)
-    write(tmp_path, {**compose(a=["./d:/d:ro"]), "d/large": large, **{f"d/{i}": "x" for i in range(9998)}})
+    large = os.urandom(127 << 20)
+    write(tmp_path, {**compose(a=["./d:/d:ro"]), "d/large": large, **{f"d/{i}": "x" for i in range(49_998)}})
     swarm(lab, "deploy", "limit", cwd=tmp_path)
     assert file_of(lab, "limit_a", "/d/large").read_bytes() == large
-    assert len(os.listdir(file_of(lab, "limit_a", "/d"))) == 9999
+    assert len(os.listdir(file_of(lab, "limit_a", "/d"))) == 49_999
     assert "No changes." in swarm(lab, "deploy", "--dry-run", "limit", cwd=tmp_path).stdout
     swarm(lab, "stack", "rm", "limit")
 
