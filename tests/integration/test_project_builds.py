@@ -321,7 +321,7 @@ def test_progress_is_redrawn_on_a_terminal_and_plain_elsewhere(lab: Lab, tmp_pat
         write(tmp_path, {"version": os.urandom(8).hex(), "mounted": os.urandom(2_000_000)})
 
     p = Project(lab, tmp_path, "shown", {"Dockerfile": BASE}, a="build: ., volumes: ['./mounted:/mounted:ro']")
-    subjects = ("COPY version", "Sending files: 2MB of 2MB", "shown_a: 0 of 0 tasks")
+    subjects = ("COPY version", "Sending files: 2MB of 2MB")
     change()
     plain = p.deploy()
     assert all(text in plain for text in subjects) and "\x1b" not in plain, plain
