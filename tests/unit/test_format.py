@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 TOP = os.path.abspath(sys.argv[2])
-LAST_FORMATTED = "a3825503"  # has passed this test
+LAST_FORMATTED = "64d51fe6"  # has passed this test
 
 
 def walk():
