@@ -240,7 +240,7 @@ static bool is_sent_completely(const struct walk *w, const char *dir)
         if (is_child(dir, t->files.v[i]) && access(t->files.v[i], F_OK) < 0)
             return false;
     }
-    return rule_at(w, dir) == RULE_UPLOAD;
+    return rule_at(w, dir) == RULE_UPLOAD && !t->keeps_untracked;
 }
 
 /* For a file that is mounted by itself, Git is not asked, so that "git add" restarts nothing. */

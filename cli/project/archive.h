@@ -20,6 +20,8 @@ struct project_tree {
     struct strv files; /* mounted single files; the caller adds those that only the cluster has */
     struct strv
         unsent; /* paths inside mounts whose deployed files stay; see SW_PROJECT_UID_UNSENT */
+    bool
+        keeps_untracked; /* the next archive deletes no untracked file on the node, in spite of @upload */
 
     struct strv sources;                 /* the mounted paths, sorted */
     struct strv mount_dirs, mount_files; /* mount points, which archives must have */

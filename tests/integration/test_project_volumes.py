@@ -164,6 +164,7 @@ def test_uploaded_files_survive_stack_rm_and_a_deploy_from_a_clone(lab, tmp_path
     shell(lab, "up_web", "printf + | tee -a /db/b /mixed/new /one")
     swarm(lab, "stack", "rm", "--detach=false", "up")
     assert "kept aside" not in swarm(lab, "deploy", "up", cwd=clone).stderr
+    assert "No changes." in swarm(lab, "deploy", "up", cwd=clone).stdout
     assert shell(lab, "up_web", "cat /db/* /mixed/* /one") == "12+c3+4+"
     assert "no longer has the uploaded file ./mixed/key" in swarm(lab, "deploy", "--upload", "mixed", "up",
                                                                   cwd=clone).stderr

@@ -18,7 +18,8 @@
 /* Labels of parts, for a later deploy from a machine that does not have the same files. */
 #define LABEL_TYPE     "swarm.project.type" /* "file" or "directory"; absent if it has no files */
 #define LABEL_UPLOADED "swarm.project.uploaded"
-#define LABEL_UNSENT   "swarm.project.unsent" /* project_archive.unsent, one path a line */
+#define LABEL_KEEPS    "swarm.project.keeps-untracked" /* see make_archive() */
+#define LABEL_UNSENT   "swarm.project.unsent"          /* project_archive.unsent, one path a line */
 
 #define NAMED_MAX 5 /* of the paths that are left out of one mount */
 
@@ -276,6 +277,8 @@ static json_t *labels_for(const struct deploy_mounts *m, const struct project_tr
         js_put(labels, LABEL_TYPE, strv_has(&t->files, s->mount->path) ? "file" : "directory");
     if (a->needs_upload)
         js_put(labels, LABEL_UPLOADED, "true");
+    if (t->keeps_untracked)
+        js_put(labels, LABEL_KEEPS, "true");
     if (*unsent != '\0')
         js_put(labels, LABEL_UNSENT, unsent);
     if (!a->sends_private)
@@ -402,6 +405,30 @@ static void print_source(const struct packed *s)
                      s->mount->place, s->relative);
 }
 
+/* After "stack rm", no deployed version says whether a remembered --upload has sent untracked files. A clone without any
+ * must not delete them from the volume, nor must its later deploys, until the option is typed. */
+static int make_archive(const struct deploy_mounts *m, struct project_tree *tree,
+                        const json_t *newest, const char *path, struct packed *s)
+{
+    const size_t n_entries = tree->n_entries, len_bytes = tree->len_bytes;
+    int r;
+
+    tree->keeps_untracked = (newest != nullptr ? *cmd_label(newest, LABEL_KEEPS) != '\0'
+                                               : js_is(m->cluster->record, "State", "removed")) &&
+                            (project_nearest(&tree->upload, path) != nullptr ||
+                             project_contains_any(path, &tree->upload)) &&
+                            !is_named(m, path);
+    r = project_archive_make(tree, path, &s->archive, &s->error);
+    if (r < 0 || !tree->keeps_untracked || !s->archive.needs_upload)
+        return r;
+    project_archive_fini(&s->archive);
+    s->archive = (struct project_archive){ 0 };
+    tree->n_entries = n_entries;
+    tree->len_bytes = len_bytes;
+    tree->keeps_untracked = false;
+    return project_archive_make(tree, path, &s->archive, &s->error);
+}
+
 static void pack_source(const struct deploy_mounts *m, struct project_tree *tree,
                         const json_t *deployed, const char *path, struct packed *s)
 {
@@ -409,7 +436,8 @@ static void pack_source(const struct deploy_mounts *m, struct project_tree *tree
     s->mount = tree->plan->mounts;
     while (strcmp(s->mount->path, path) != 0)
         s->mount++;
-    s->error.code = project_archive_make(tree, path, &s->archive, &s->error);
+    s->error.code =
+        make_archive(m, tree, json_array_get(json_object_get(deployed, s->relative), 0), path, s);
     if (s->error.code < 0)
         return;
     s->labels = labels_for(m, tree, s);

@@ -212,6 +212,8 @@
           INTERNAL(0))                                                                             \
     LABEL("swarm.project.uploaded", TEXT, NULL, "On a secret of a project: has untracked files",   \
           INTERNAL(0))                                                                             \
+    LABEL("swarm.project.keeps-untracked", TEXT, NULL, "On a secret of a project: deletes no untracked file", \
+          INTERNAL(0))                                                                             \
     LABEL("swarm.project.unsent", TEXT, NULL, "On a secret of a project: the paths left out",      \
           INTERNAL(0))                                                                             \
     LABEL("swarm.project.untracked", TEXT, NULL, "On a secret of a project: an untracked file",    \
