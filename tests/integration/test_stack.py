@@ -133,7 +133,8 @@ def test_deploy_sends_the_tracked_files_and_not_the_local_data(lab, tmp_path):
     commit(tmp_path, {"site/page": "1", "compose.yaml": """services:
       web: {image: "busybox:1", command: sleep 100000, stop_grace_period: 0s, volumes: ["./site:/site"]}"""})
     write(tmp_path, {"site/upload": "local"})
-    assert "(not tracked by Git): ./site/upload\n" in swarm(lab, "deploy", "--detach", "sent", cwd=tmp_path).stdout
+    assert "does not track:\n    ./site/upload\n" in swarm(lab, "deploy", "sent", cwd=tmp_path, fails=True).stderr
+    swarm(lab, "deploy", "--detach", "--no-upload", "site/upload", "sent", cwd=tmp_path)
     wait_content(lab, "sent_web", "/site/page", "1")
     assert os.listdir(inside(lab.running("sent_web")[0], "/site")) == ["page"]
     assert "No changes." in swarm(lab, "deploy", "--dry-run", "sent", cwd=tmp_path).stdout
