@@ -240,9 +240,9 @@ def test_files_and_secrets_are_as_on_the_laptop(lab, tmp_path):
         "services": {"app": {**service(volumes=["d:/d"], configs=["start"], secrets=["word"]), "command": "/start"}},
         "volumes": {"d": {"driver_opts": {"type": "none", "o": "bind", "device": "./d"}}},
         "configs": {"start": {"file": "start"}}, "secrets": {"word": {"file": "word"}}})})
-    for word in "", "pass", "":
+    for word, options in ("", []), ("pass", []), ("", ["--allow-empty"]):
         write(tmp_path, {"word": word})
-        swarm(lab, "deploy", "files", cwd=tmp_path, env={"GIT_CONFIG_GLOBAL": str(tmp_path / "gitconfig")})
+        swarm(lab, "deploy", *options, "files", cwd=tmp_path, env={"GIT_CONFIG_GLOBAL": str(tmp_path / "gitconfig")})
         task, = lab.wait_running("files_app", 1)
         assert pathlib.Path(inside(task, "/run/secrets/word")).read_text() == word
     assert swarm(lab, "service", "exec", "files_app", "stat", "-c", "%u:%g %s", "/d/f").stdout == "1000:1001 4\n"
