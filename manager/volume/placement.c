@@ -868,7 +868,7 @@ static void wait_for_stalled_move(struct volume_answer *a)
                 a->wait.reason <= SW_REASON_VOLUME_OCCUPIED && stalled_by(v, move) != NULL &&
                 is_moved_with(v, move, n))
                 a->wait = wait_of(SW_REASON_VOLUME_MOVE_FAILED, n,
-                                  view_node_name(stalled_by(v, move)), "is down");
+                                  node_argument(v, stalled_by(v, move)), "is down");
         }
     }
 }
@@ -912,7 +912,7 @@ static bool wait_for_reports(const struct placement *p)
     each_need(n, p->answer)
     {
         struct volume_wait w =
-            wait_of(SW_REASON_VOLUME_NOT_REPORTED, n, view_node_name(node), NULL);
+            wait_of(SW_REASON_VOLUME_NOT_REPORTED, n, node_argument(p->view, node), NULL);
 
         w.limit_ns = volume_policy_wait_ns(p->view, p->spec, n->record, n->home);
         if (w.limit_ns == SW_LOST_VOLUME_WAIT ||
@@ -951,7 +951,7 @@ static void wait_for_move(const struct placement *p, const char *name, const str
         }
         if (moving_volume_stops_tasks(move))
             w.reason = SW_REASON_VOLUME_MOVING;
-        w.hostname = home != NULL ? home->hostname : move->source_hostname;
+        w.hostname = home != NULL ? node_argument_of_copy(p->view, home) : move->source_hostname;
         w.why = n != NULL && n->left != NULL ? n->left : a->wait.why;
         (void)wait_for(a, VOLUME_WAIT, home != NULL ? home->node : 0, w);
         a->may_release = false;
@@ -1036,8 +1036,8 @@ void volume_place(const struct volume_tracker *t, const struct volume_question *
     silent = view_node(q->view, t->unreported.node);
     if (out->verdict == VOLUME_WAIT && out->wait.reason == SW_REASON_VOLUME_SPLIT &&
         silent != NULL && node_is_down(silent->n))
-        out->wait = wait_of(SW_REASON_VOLUME_MOVE_FAILED, out->wait.need, view_node_name(silent),
-                            "is down");
+        out->wait = wait_of(SW_REASON_VOLUME_MOVE_FAILED, out->wait.need,
+                            node_argument(q->view, silent), "is down");
     each_need(n, out) wait_for_move(&p, n->name, n);
     wait_for_stalled_move(out);
     for (size_t i = 0; i < out->volumes.n_disposable; i++)

@@ -64,6 +64,8 @@ void volume_restored_renew(const struct view *v, int64_t now_ns, struct txn *x)
             if (home->n_users == 0)
                 continue;
             home->token = volume_batch_random(&b);
+            /* The lost history may have replaced the copy that a move was about to install. */
+            home->listed |= home->written && home->last_move != 0;
             /* A task that the backup shows as only assigned may have run. */
             if (home->has_data)
                 home->used_ns = SW_MAX(home->used_ns, home->since_ns);
