@@ -11,6 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/crypto/machine_proof.h"
 #include "common/log/log.h"
 #include "manager/dispatcher/reboot.h"
 #include "manager/dispatcher/session.h"
@@ -245,8 +246,8 @@ static void txn_free_ptr(struct txn **x)
 
 static int write_node(struct session *s, const Swarm__V1__Node *was, struct sw_err *err)
 {
-    const ProtobufCBinaryData machine_key = { s->has_machine_key ? SW_KEY_BYTES : 0,
-                                              s->machine_key };
+    struct machine_keys keys = { .present = { s->has_machine_key ? SW_KEY_BYTES : 0,
+                                              s->machine_key } };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Node *now = NULL;
     SW_CLEANUP(txn_free_ptr) struct txn *x = NULL;
     size_t bytes;
@@ -259,7 +260,9 @@ static int write_node(struct session *s, const Swarm__V1__Node *was, struct sw_e
     now = pb_clone(was);
     fill(s, now);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
-    machine_register(s->d->view, was, now, machine_key, x);
+    if (sw_machine_proof_is_valid(s->request->spare, s->peer.public_key))
+        keys.spare = s->request->spare->key;
+    machine_register(s->d->view, was, now, keys, x);
     if (pb_equal(now, was)) { /* nothing has changed */
         pb_free(sw_steal(s->request));
         registered(s);

@@ -33,10 +33,14 @@ struct machine_join {
 [[nodiscard]] int machine_join(const struct machine_join *join, Swarm__V1__Node *n, struct txn *x,
                                uint64_t *key, struct sw_err *err);
 
+struct machine_keys { /* what a session has proved; borrowed, and each may be empty */
+    ProtobufCBinaryData present, spare;
+};
+
 /** machine_register() - a session changes the stored node @was into @now, which @x is about to own. Store the
- * @machine_key that the session has proved, which may be empty, and remember an address that the node has left. */
+ * present key, and remember an address that the node has left. */
 void machine_register(const struct view *v, const Swarm__V1__Node *was, Swarm__V1__Node *now,
-                      ProtobufCBinaryData machine_key, struct txn *x);
+                      struct machine_keys keys, struct txn *x);
 
 /* A machine that is refused a session, because another one is the node. All members are borrowed. */
 struct machine_rival {

@@ -35,26 +35,34 @@ static void note_move(const Swarm__V1__Node *was, Swarm__V1__Node *now)
     replace_list(now, &entry);
 }
 
-void machine_register(const struct view *v, const Swarm__V1__Node *was, Swarm__V1__Node *now,
-                      ProtobufCBinaryData machine_key, struct txn *x)
+/* A user has told the machine that returned to be the node again. It was given a node of its own meanwhile. */
+static void unite(const struct view *v, const struct view_node *returned, const Swarm__V1__Node *n,
+                  struct txn *x)
 {
-    const uint64_t machine = machine_of_key(machine_key);
+    struct volume_batch b = { .view = v, .now_ns = view_time(v), .txn = x };
+
+    node_remove_replaced(x, v, returned, b.now_ns);
+    volume_machine_unite(&b, returned->o->key, view_node(v, n->meta->key));
+    volume_batch_write(&b, false);
+}
+
+void machine_register(const struct view *v, const Swarm__V1__Node *was, Swarm__V1__Node *now,
+                      struct machine_keys keys, struct txn *x)
+{
+    const uint64_t machine = machine_of_key(keys.present);
     const struct view_node *holder = machine_node(v, machine);
+    const struct view_node *of_spare = machine_node(v, machine_of_key(keys.spare));
 
     note_move(was, now);
+    if (holder != nullptr && node_has_returned(holder->n))
+        unite(v, holder, was, x);
+    else if (of_spare != nullptr && node_has_returned(of_spare->n))
+        unite(v, of_spare, was, x); /* it has left before it learned that it is a copy */
     if (machine == 0 || (holder != nullptr && !node_has_returned(holder->n)))
         return;
-    /* A user has told the machine that returned to be the node again. It was given a node of its own meanwhile. */
-    if (holder != nullptr) {
-        struct volume_batch b = { .view = v, .now_ns = view_time(v), .txn = x };
-
-        node_remove_replaced(x, v, holder, b.now_ns);
-        volume_machine_unite(&b, holder->o->key, view_node(v, was->meta->key));
-        volume_batch_write(&b, false);
-    }
     machine_unbind(x, v, was);
     machine_bind(x, v, machine, was->meta->key);
-    pb_set_bytes(&now->machine_key, machine_key.data, machine_key.len);
+    pb_set_bytes(&now->machine_key, keys.present.data, keys.present.len);
 }
 
 /* Return: the index in n->replaced, or n->n_replaced. */

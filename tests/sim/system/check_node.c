@@ -310,14 +310,6 @@ static void check_node_list(const struct node *n, const Swarm__V1__Node *self)
     entries_clear(&expected);
 }
 
-/* A restore can bring back the original's node after its clone has kept the identity, and it has got a new one. */
-static bool is_of_twin(const struct node *n, const Swarm__V1__Node *object)
-{
-    return n->twin != nullptr && object->machine_key.len == SW_KEY_BYTES &&
-           memcmp(object->machine_key.data, n->twin->machine_key.public_key, SW_KEY_BYTES) == 0 &&
-           memcmp(object->machine_key.data, n->machine_key.public_key, SW_KEY_BYTES) != 0;
-}
-
 void check_node_at_rest(struct node *n)
 {
     const struct view_node *self = node_object(n);
@@ -328,8 +320,7 @@ void check_node_at_rest(struct node *n)
         sim_fail("liveness: %s has not joined", n->host.name);
     EACH(o, VIEW_NODE)
     {
-        if (view_as_node(o) != self && node_machine_of(view_as_node(o)) == n &&
-            !is_of_twin(n, view_as_node(o)->n))
+        if (view_as_node(o) != self && node_machine_of(view_as_node(o)) == n)
             sim_fail("O11: %s has a second node", n->host.name);
     }
     if (self == NULL) {

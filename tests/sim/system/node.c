@@ -104,11 +104,24 @@ void node_power_off(struct node *n)
     containers_power_off(n->containers);
 }
 
+static bool has_key_of(const struct view_node *object, const struct node *n)
+{
+    const ProtobufCBinaryData key = object->n->machine_key;
+
+    return key.len == SW_KEY_BYTES && memcmp(key.data, n->machine_key.public_key, key.len) == 0;
+}
+
 struct node *node_machine_of(const struct view_node *object)
 {
     for (unsigned i = 0; object != nullptr && i < cluster.n_nodes; i++) {
-        if (strcmp(cluster.nodes[i]->host.name, node_hostname(object->n)) == 0)
-            return cluster.nodes[i];
+        struct node *n = cluster.nodes[i];
+
+        if (strcmp(n->host.name, node_hostname(object->n)) != 0)
+            continue;
+        /* A machine that takes a new identity leaves its former nodes to its twin. */
+        if (n->twin != nullptr && !has_key_of(object, n) && has_key_of(object, n->twin))
+            return n->twin;
+        return n;
     }
     return nullptr;
 }

@@ -53,8 +53,8 @@ void volume_check_choice(struct data_volume *v, const struct node *chosen, write
     }
 }
 
-/* Whoever starts a machine from an image decides against the writes that it lacks. */
-void volume_check_takeover(struct data_volume *v, const struct node *n)
+/* Whoever leaves the identity to one of two copies of a machine decides against the writes that it lacks. */
+void volume_check_identity(struct data_volume *v, const struct node *n)
 {
     v->left |= history_on_machine(v, n->twin) & ~history_on_disk(v, n);
     v->was_copied |=

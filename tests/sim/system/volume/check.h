@@ -11,8 +11,8 @@ void volume_check_observe(struct data_volume *v, const struct node *n);
  * machine had when it was requested. */
 void volume_check_choice(struct data_volume *v, const struct node *chosen, write_set kept,
                          bool empty);
-/** volume_check_takeover() - @n has joined with the identity that it shares with its twin. */
-void volume_check_takeover(struct data_volume *v, const struct node *n);
+/** volume_check_identity() - @n has joined with the identity that it shares with its twin, or the twin with a new one. */
+void volume_check_identity(struct data_volume *v, const struct node *n);
 /** volume_check_set_back() - the disk of @n is about to be replaced by an older one. */
 void volume_check_set_back(struct data_volume *v, const struct node *n);
 /** volume_check_assignment() - the task of @m is being assigned. */

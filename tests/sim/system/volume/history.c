@@ -213,10 +213,10 @@ static void on_join(const struct view_node *object)
     const struct node *n = node_machine_of(object);
 
     volume_counts.returns += node_is_down(object->n);
-    if (n->twin == nullptr || n->is_copy || node_is_down(object->n))
+    if (n->twin == nullptr || node_is_down(object->n))
         return;
     for (struct data_volume *v = volumes; v != nullptr; v = v->next)
-        volume_check_takeover(v, n);
+        volume_check_identity(v, n->is_copy ? n->twin : n);
 }
 
 static void on_change(void *arg, const struct view *v, const struct view_change *c)

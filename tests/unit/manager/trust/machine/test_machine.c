@@ -145,7 +145,7 @@ static void prove(uint64_t node, char key, const char *address)
     struct txn *x = model_begin(&m);
 
     pb_set_string(&now->description->peer_addr, address);
-    machine_register(m.view, stored(node), now, key_of(key), x);
+    machine_register(m.view, stored(node), now, (struct machine_keys){ .present = key_of(key) }, x);
     txn_update(x, VIEW_NODE, now);
     model_commit(&m, x);
 }
