@@ -34,6 +34,7 @@ enum resource_type {
     RESOURCE_STACK_MEMBER = 62,
     RESOURCE_STACK_CHUNK = 63, /* its payload is no message; see stack_chunk() */
     RESOURCE_STACK_REMOVED = 64,
+    RESOURCE_STACK_CLAIMS = 65,
 
     RESOURCE_MACHINE = 70,
 
