@@ -47,6 +47,8 @@ struct update {
     unsigned kept_number; /* the name of the last */
     unsigned syncs;
     bool compared, has_data; /* see has_data() */
+    bool
+        keeps_untracked; /* tasks have written below the subpath, so a deleted upload may belong to their data */
     struct sw_strs replaced; /* the files with a conflict that the user has named */
     bool has_digest;
     uint8_t digest[SW_SHA256_BYTES]; /* of the archive */
@@ -196,8 +198,17 @@ static bool stands_for_unsent_file(struct update *x, const struct project_item *
            (base->untracked || (is_mounted && (base->mode == 0 || it->implied))) && has_data(x);
 }
 
+static bool is_subpath_written(const struct update *x)
+{
+    PROJECT_FILE(f);
+
+    return project_volume_find(&x->v, x->u->subpath, &f) < 0 ||
+           project_file_is_changed(&x->v, x->u->subpath, &f);
+}
+
 static void plan_deletions(struct update *x)
 {
+    bool deletes_untracked = false;
     Swarm__V1__ProjectManifest *m = x->v.manifest;
     const uint64_t bit = archive_bit(x->u->subpath);
 
@@ -213,11 +224,13 @@ static void plan_deletions(struct update *x)
             continue;
         if ((above != NULL && above->unsent) || is_protected(x, e->path, NULL))
             continue;
+        deletes_untracked |= e->untracked;
         if (S_ISDIR(e->mode) && e->archives != bit) /* another service may have mounted it */
             e->archives &= ~bit;
         else
             add_pending(x, e)->mode = 0;
     }
+    x->keeps_untracked = deletes_untracked && has_data(x) && is_subpath_written(x);
     x->n_deletions = m->n_pending;
     if (m->n_pending > 0)
         qsort(m->pending, m->n_pending, sizeof(void *), children_first);
@@ -552,7 +565,7 @@ static int delete_entry(struct update *x, const Swarm__V1__ProjectEntry *base)
     if (!S_ISDIR(base->mode) &&
         (!project_file_matches(&f, base) || sw_strs_has(&x->replaced, base->path)))
         return keep_aside(x, dir, base->path);
-    if (!S_ISDIR(base->mode) && base->untracked && has_data(x))
+    if (!S_ISDIR(base->mode) && base->untracked && x->keeps_untracked)
         return keep_as(x, dir, basename(base->path), base->path, &x->u->kept_untracked);
     /* A directory stays if a task has written to it or has replaced it. */
     if (unlinkat(dir, basename(base->path), S_ISDIR(base->mode) ? AT_REMOVEDIR : 0) < 0)
