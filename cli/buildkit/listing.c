@@ -109,7 +109,7 @@ static bool is_omitted(const struct walk *w, const char *name, const struct stat
     if (w->omit == NULL || strv_has(&w->wanted, name))
         return false;
     path = sw_path_join(w->root, name);
-    if (json_object_get(w->omit->paths, path) != NULL)
+    if (json_is_true(json_object_get(w->omit->paths, path)))
         return true;
     sum =
         S_ISREG(st->st_mode) && st->st_size > 0 ? sum_of(path, st, w->omit->sums, &ignored) : NULL;
@@ -118,6 +118,23 @@ static bool is_omitted(const struct walk *w, const char *name, const struct stat
     if (w->omit->keys != NULL)
         sw_strs_insert(w->omit->keys, path);
     return true;
+}
+
+/* Whether a pattern takes all of @name without naming it, although the user has not decided about it. */
+static bool is_undecided(const struct walk *w, const char *name)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = w->omit != nullptr ? sw_path_join(w->root, name) : nullptr;
+
+    if (path == nullptr || !json_is_false(json_object_get(w->omit->paths, path)) ||
+        strv_has(&w->wanted, name))
+        return false;
+    for (size_t i = 0; i < w->wanted.n; i++) {
+        const char *rest = match_prefix(w->wanted.v[i], name);
+
+        if (rest != nullptr && *rest == '\0')
+            return true;
+    }
+    return false;
 }
 
 static int walk(struct walk *w, const char *folder, struct sw_err *err)
@@ -142,6 +159,11 @@ static int walk(struct walk *w, const char *folder, struct sw_err *err)
             return sw_err_errno(err, errno, "stat %s/%s", w->root, path);
         if (S_ISSOCK(st.st_mode) || is_omitted(w, path, &st))
             continue;
+        if (is_undecided(w, path))
+            return sw_err_set(err, SW_E_INVALID,
+                              "the build would take %s/%s, which Git does not track: add it to Git "
+                              "or .dockerignore, or name it in --upload or --no-upload",
+                              w->root, path);
         strv_add(w->out, path);
         if (S_ISLNK(st.st_mode))
             follow(w, dir, names.v[i], path);

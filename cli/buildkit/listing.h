@@ -15,7 +15,7 @@
 /* What a deploy leaves out besides the ignore file, unless a wanted pattern is exactly that path: these paths, and
  * recovery keys. */
 struct listing_omissions {
-    const json_t *paths; /* a set of absolute paths; may be NULL */
+    const json_t *paths; /* absolute path -> true, or false if taking it is an error; may be NULL */
     json_t *sums;        /* as for listing_read() */
     struct strv *keys;   /* gets the recovery keys; may be NULL */
 };
@@ -28,7 +28,7 @@ struct listing_omissions {
  * @omit:   may be NULL
  * @out:    must be empty
  *
- * Return: 0; -errno.
+ * Return: 0; SW_E_INVALID, see @omit; -errno.
  */
 [[nodiscard]] int listing_make(const char *root, const struct strv *wanted,
                                const struct sw_ignore *ignore, const struct listing_omissions *omit,

@@ -7,18 +7,32 @@
 #include "cli/project/archive.h"
 #include "cli/render/escape.h"
 
-#define REFUSAL_BYTES_MAX 16384
+[[gnu::format(printf, 1, 0)]] static char *format_text(const char *fmt, va_list ap)
+{
+    va_list again;
+    size_t size;
+    char *text;
+    int n;
+
+    va_copy(again, ap);
+    n = vsnprintf(nullptr, 0, fmt, ap);
+    size = n > 0 ? (size_t)n + 1 : 1;
+    text = cli_alloc(size);
+    (void)vsnprintf(text, size, fmt, again);
+    va_end(again);
+    return text;
+}
 
 void deploy_refuse(const struct deploy_command *c, const char *fmt, ...)
 {
-    char text[REFUSAL_BYTES_MAX];
+    SW_CLEANUP(sw_free_ptr) char *text = nullptr;
     va_list ap;
 
     va_start(ap, fmt);
-    (void)vsnprintf(text, sizeof(text), fmt, ap);
+    text = format_text(fmt, ap);
     va_end(ap);
     if (!strv_has(&c->refusals->texts, text))
-        strv_add(&c->refusals->texts, text);
+        strv_take(&c->refusals->texts, sw_steal(text));
 }
 
 const char *deploy_position(const struct deploy_command *c, const char *kind, const char *name,
@@ -37,11 +51,11 @@ void deploy_refuse_at(const struct deploy_command *c, const char *kind, const ch
                       const char *fmt, ...)
 {
     const char *place;
-    char text[REFUSAL_BYTES_MAX];
+    SW_CLEANUP(sw_free_ptr) char *text = nullptr;
     va_list ap;
 
     va_start(ap, fmt);
-    (void)vsnprintf(text, sizeof(text), fmt, ap);
+    text = format_text(fmt, ap);
     va_end(ap);
     place = c->mode->speaks_as_docker ? "" : deploy_position(c, kind, name, text);
     /* The leader repeats what the conversion has already refused. */

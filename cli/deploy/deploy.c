@@ -208,7 +208,7 @@ static int run_project(const struct deploy_source *source, struct deploy_cluster
         files_select(&mounts, &contexts, &files, err) < 0 ||
         (cluster->uses_leader && replicate_measure(c, &sizes, err) < 0))
         return stop_if_refused(c, err->code);
-    questions_refuse(c, source->dir, &files.open, &contexts.open);
+    questions_refuse(c, source->dir, &files.open, &contexts.open, &files.mounted);
     plan = plan_project(&mounts, &files, &imports);
     plan_remember(&plan, &origin);
     print_plan(&plan);

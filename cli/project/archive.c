@@ -115,6 +115,25 @@ bool project_git_decides(const struct project_plan *plan, const struct project_g
     return strcmp(nearest, path) != 0 && project_git_find(git, nearest) != nullptr;
 }
 
+/* Whether @path is mounted, lies in a mount with tracked files, and no mount at or above it is writable. */
+static bool is_nested_read_only(const struct project_plan *plan, const struct project_git *git,
+                                const char *path)
+{
+    bool is_source = false, is_nested = false;
+
+    for (const struct project_mount *m = plan->mounts; m < plan->mounts + plan->n_mounts; m++) {
+        const char *rest = project_below(m->path, path);
+
+        if (rest == nullptr)
+            continue;
+        if (!js_bool(m->mount, "ReadOnly"))
+            return false;
+        is_source |= *rest == '\0';
+        is_nested |= *rest != '\0' && project_git_find(git, m->path) != nullptr;
+    }
+    return is_source && is_nested;
+}
+
 int project_read_git(struct project_plan *plan, const struct strv *upload, const json_t *links,
                      struct project_git *out, struct sw_err *err)
 {
@@ -126,7 +145,8 @@ int project_read_git(struct project_plan *plan, const struct strv *upload, const
     for (size_t i = 0; i < upload->n; i++) {
         const char *path = upload->v[i];
 
-        if (project_git_decides(plan, out, path) && project_git_find(out, path) == nullptr &&
+        if ((project_git_decides(plan, out, path) || is_nested_read_only(plan, out, path)) &&
+            project_git_find(out, path) == nullptr && strcmp(sw_path_base(path), ".git") != 0 &&
             json_object_get(links, path) == nullptr && !project_is_recovery_key(path))
             sw_strs_insert(&plan->uploads, path);
     }
@@ -182,6 +202,11 @@ static bool is_never_sent(const struct project_tree *t, const char *path)
     if (project_is_placeholder(relative))
         return !strv_has(&t->sources, path);
     return strcmp(name, ".git") == 0 || strstr(relative, "/.git/") != NULL;
+}
+
+bool project_concerns_mounts(const struct project_tree *t, const char *path)
+{
+    return project_nearest(&t->sources, path) != NULL || project_contains_any(path, &t->sources);
 }
 
 bool project_is_declined(const struct project_tree *t, const char *path)
@@ -297,12 +322,11 @@ static int refuse_undecided(const struct walk *w, const char *path, struct sw_er
 
     return sw_err_set(err, SW_E_INVALID,
                       "%s. Pass --upload %s to send it as files of the project, or --no-upload %s "
-                      "if it is this machine's data, or --import %s to bring that along%s%s",
+                      "if it is this machine's data, or --import %s to bring that along",
                       w->is_external ? "a symbolic link leads to content outside the project"
                                      : "a service can write there, and without Git it is not known "
                                        "whether its content belongs to the project",
-                      word, word, word, t->git->failure != NULL ? ". Git failed: " : "",
-                      t->git->failure != NULL ? t->git->failure : "");
+                      word, word, word);
 }
 
 static int refuse_absent(const struct walk *w, const char *path, const char *cause,
@@ -630,7 +654,17 @@ int project_archive_make(struct project_tree *t, const char *path, struct projec
     if (!w.has_content)
         sw_buf_clear(&out->tar);
     t->len_bytes += w.len_bytes;
+    out->len_bytes = w.len_bytes;
+    out->n_entries = t->n_entries - n_entries;
     return 0;
+}
+
+void project_archive_discard(struct project_tree *t, struct project_archive *a)
+{
+    t->n_entries -= a->n_entries;
+    t->len_bytes -= a->len_bytes;
+    project_archive_fini(a);
+    *a = (struct project_archive){ 0 };
 }
 
 void project_archive_fini(struct project_archive *a)

@@ -28,16 +28,17 @@ struct project_tree {
     size_t n_entries, len_bytes;         /* of all archives so far, without headers and padding */
 };
 
-struct project_archive {    /* {0} is empty */
-    struct sw_buf tar;      /* empty if the path is a directory without files of the project */
-    size_t n_files;         /* regular files and symbolic links, without mount points */
-    struct strv files;      /* the regular files that were read; absolute */
-    bool is_missing;        /* the path does not exist */
-    bool is_declined;       /* --no-upload applies to all of it */
-    bool needs_upload;      /* it has files that are selected only because of --upload */
-    char *first_untracked;  /* of the untracked files that need no option; relative */
-    bool sends_private;     /* it has one of @private_files */
-    bool withholds_private; /* it lacks one only because that is private */
+struct project_archive {         /* {0} is empty */
+    struct sw_buf tar;           /* empty if the path is a directory without files of the project */
+    size_t n_files;              /* regular files and symbolic links, without mount points */
+    size_t n_entries, len_bytes; /* its share of the totals in the tree */
+    struct strv files;           /* the regular files that were read; absolute */
+    bool is_missing;             /* the path does not exist */
+    bool is_declined;            /* --no-upload applies to all of it */
+    bool needs_upload;           /* it has files that are selected only because of --upload */
+    char *first_untracked;       /* of the untracked files that need no option; relative */
+    bool sends_private;          /* it has one of @private_files */
+    bool withholds_private;      /* it lacks one only because that is private */
     /* What was left out, as relative paths. */
     struct strv untracked, special, unsent, private_files, recovery_keys;
     struct strv
@@ -62,6 +63,8 @@ bool project_git_decides(const struct project_plan *plan, const struct project_g
 void project_tree_read(struct project_tree *t);
 void project_tree_fini(struct project_tree *t);
 
+/** project_concerns_mounts() - whether @path is in a mounted path, or has one. */
+bool project_concerns_mounts(const struct project_tree *t, const char *path);
 /** project_is_declined() - whether --no-upload applies to @path, unless a mount below that option has it. */
 bool project_is_declined(const struct project_tree *t, const char *path);
 
@@ -69,6 +72,8 @@ bool project_is_declined(const struct project_tree *t, const char *path);
  * Return: 0; SW_E_INVALID if the user has to decide or a limit is exceeded; -errno. */
 [[nodiscard]] int project_archive_make(struct project_tree *t, const char *path,
                                        struct project_archive *out, struct sw_err *err);
+/** project_archive_discard() - make @a empty, so that it no longer counts for the limits. */
+void project_archive_discard(struct project_tree *t, struct project_archive *a);
 void project_archive_fini(struct project_archive *a);
 
 /** project_shell_word() - @text, quoted for a shell if necessary. Release with sw_free(). */

@@ -32,6 +32,8 @@ struct selection {
     bool mounts;
     struct strv *
         named; /* if it is set, @out has no limit and no ignore file applies, and this gets the paths that are a source */
+    struct strv *
+        reached; /* with @named, it gets the paths that a source has or lies in, in spite of --exclude */
     struct sw_ignore *ignore;
     struct strv *out;
 };
@@ -63,6 +65,25 @@ char *build_context_ignore_file(const struct build_context *c)
     return project_join(c->dir, ".dockerignore");
 }
 
+static void note_reached(const struct selection *s, const char *pattern, const char *source)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct sw_ignore *matched = nullptr;
+    struct sw_err ignored;
+
+    sw_buf_puts(&text, pattern);
+    if (sw_ignore_parse(&matched, &text, &ignored) < 0)
+        return;
+    for (size_t i = 0; i < s->paths->n; i++) {
+        const char *path = s->paths->v[i], *rest = project_below(s->c->dir, path);
+
+        if (project_below(path, source) != nullptr ||
+            (rest != nullptr && *rest != '\0' && sw_ignore_has(matched, rest + 1)))
+            sw_strs_insert(s->reached, path);
+    }
+    sw_ignore_free(matched);
+}
+
 /* The source and the exclusions of @in have the syntax of .dockerignore, so its matcher serves here too. */
 static void select_source(const struct selection *s, const struct instruction *in, const char *word)
 {
@@ -77,6 +98,8 @@ static void select_source(const struct selection *s, const struct instruction *i
     if (pattern == NULL)
         return;
     sw_buf_printf(&text, "%s\n", *pattern != '\0' ? pattern : "*");
+    if (s->reached != nullptr)
+        note_reached(s, sw_buf_str(&text), source);
     for (size_t i = 0; i < in->flags.n; i++) {
         if (text_prefix(in->flags.v[i], "--exclude="))
             sw_buf_printf(&text, "!%s/%s\n", strchr(pattern, '*') != NULL ? "" : pattern,
@@ -243,10 +266,13 @@ void build_context_select(const struct build_context *c, const struct strv *path
 }
 
 void build_context_select_unnamed(const struct build_context *c, const struct strv *paths,
-                                  struct strv *out)
+                                  struct strv *out, struct strv *unseen)
 {
     SW_CLEANUP(strv_fini) struct strv named = { 0 };
-    struct selection s = { .c = c, .paths = paths, .named = &named, .out = out };
+    SW_CLEANUP(strv_fini) struct strv reached = { 0 };
+    struct selection s = {
+        .c = c, .paths = paths, .mounts = true, .named = &named, .reached = &reached, .out = out
+    };
     SW_CLEANUP(pass_fini)
     struct pass p = { .build = c->build, .instruction = select_instruction, .arg = &s };
 
@@ -255,6 +281,10 @@ void build_context_select_unnamed(const struct build_context *c, const struct st
     for (size_t i = 0; i < named.n; i++) {
         if (strv_has(out, named.v[i]))
             strv_remove(out, sw_strs_index(out, named.v[i]));
+    }
+    for (size_t i = 0; i < paths->n; i++) {
+        if (!strv_has(&reached, paths->v[i]) && !strv_has(&named, paths->v[i]))
+            strv_add(unseen, paths->v[i]);
     }
 }
 

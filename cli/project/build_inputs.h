@@ -28,10 +28,10 @@ char *build_context_ignore_file(const struct build_context *c);
  * @mounts also a bind mount of RUN. They need not exist. If the Dockerfile is invalid, there are none. */
 void build_context_select(const struct build_context *c, const struct strv *paths, bool mounts,
                           struct strv *out);
-/** build_context_select_unnamed() - insert into @out all @paths that COPY or ADD takes with a directory or by a pattern,
- * and that none of them names. The ignore file is not applied. */
+/** build_context_select_unnamed() - insert into @out all @paths that COPY, ADD or a bind mount of RUN takes with a directory
+ * or by a pattern, and that none of them names. @unseen gets those that no source concerns. The ignore file is not applied. */
 void build_context_select_unnamed(const struct build_context *c, const struct strv *paths,
-                                  struct strv *out);
+                                  struct strv *out, struct strv *unseen);
 
 /**
  * build_uses() - what the Dockerfile of the section @build takes from outside, on any architecture

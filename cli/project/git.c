@@ -126,6 +126,17 @@ static char *nearest_accessible(const char *path)
                                                                : nearest_accessible(parent);
 }
 
+/* Return: the nearest directory at or above @dir that has ".git", for sw_free(); or NULL. */
+static char *find_checkout(const char *dir)
+{
+    SW_CLEANUP(sw_free_ptr) char *marker = project_join(dir, ".git");
+    SW_CLEANUP(sw_free_ptr) char *parent = project_join(dir, "..");
+
+    if (access(marker, F_OK) == 0)
+        return cli_strdup(dir);
+    return strcmp(dir, "/") != 0 ? find_checkout(parent) : nullptr;
+}
+
 int project_git_list(struct project_git *g, const char *path, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = nearest_accessible(path);
@@ -142,6 +153,8 @@ int project_git_list(struct project_git *g, const char *path, struct sw_err *err
     if (strv_has(&g->listed, path))
         return 0;
     r = run(g, locate, NULL, &git_dir, err);
+    if (r > 0 && g->failure != nullptr && g->unread == nullptr && strcmp(dir, path) == 0)
+        g->unread = find_checkout(dir);
     if (r != 0)
         return r < 0 ? r : 0;
     r = run(g, ls, NULL, &list, err);
@@ -231,4 +244,5 @@ void project_git_fini(struct project_git *g)
     strv_fini(&g->listed);
     strv_fini(&g->missing);
     sw_free(g->failure);
+    sw_free(g->unread);
 }

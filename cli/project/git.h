@@ -27,6 +27,7 @@ struct project_git { /* {0} is empty */
     struct strv missing;     /* the submodules that are not checked out */
     struct strv sparse;      /* the files that a sparse checkout has left out */
     char *failure;           /* Git's first error other than "not a git repository"; or NULL */
+    char *unread; /* the top of a checkout in which Git could not list a directory; or NULL */
 };
 
 /** project_git_list() - add what is tracked at or below @path, also in submodules.

@@ -60,8 +60,7 @@ void project_list_untracked(const struct project_git *g, const char *dir,
         opened = cli_printf("%s%s", tracked, strcmp(tracked, dir) == 0 ? "/." : "");
         project_list_entries(opened, &entries);
         for (size_t k = 0; k < entries.n; k++) {
-            if (project_git_find(g, entries.v[k]) == nullptr &&
-                strcmp(sw_path_base(entries.v[k]), ".git") != 0)
+            if (project_git_find(g, entries.v[k]) == nullptr)
                 strv_add(out, entries.v[k]);
         }
     }

@@ -6,7 +6,7 @@
 #include "cli/project/git.h"
 #include "common/rules/ignore.h"
 
-/** project_list_untracked() - append the untracked entries of the tracked directories at and below @dir to @out, except
+/** project_list_untracked() - append the untracked entries of the tracked directories at and below @dir to @out, also
  * ".git". Directories that @ignore excludes entirely are not read; it is relative to @dir, and may be NULL. */
 void project_list_untracked(const struct project_git *g, const char *dir,
                             const struct sw_ignore *ignore, struct strv *out);

@@ -233,7 +233,7 @@ def test_only_a_change_of_the_inputs_causes_a_build(lab: Lab, tmp_path: Path) ->
     assert p.built() == ["db"]
     make_base(2)
     assert p.built(node=2) == ["db"] and p.built() == []
-    assert p.built(env={"A": "1"}) == p.built() == ["db"]
+    assert p.built(env={"A": "1"}) == p.built("--allow-empty") == ["db"]
     image = p.image("db")
     assert p.built("--no-cache") == ["db"] and p.image("db") != image and p.built() == []
 

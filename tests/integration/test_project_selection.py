@@ -96,7 +96,7 @@ def test_stack_of_2_0_is_refused_at_most_once(lab, tmp_path, name):
         commit(folder, {".dockerignore": ".env\n"})
         assert deploy_as_2_0(*options).returncode == 0, first.output
     assert deploy_and_answer(lab, folder, upload=needed) <= 1
-    work_on(lab, name, folder, 2)
+    work_on(lab, name, folder, 10)
 
 
 def test_build_that_needs_an_upload_is_refused_in_a_clone(lab, tmp_path):
@@ -108,6 +108,97 @@ def test_build_that_needs_an_upload_is_refused_in_a_clone(lab, tmp_path):
     assert "./model.bin is missing, and a build needs it" in swarm(lab, "deploy", cwd=clone, fails=True).stderr
     assert (root_of(lab, "needs") / "app/model.bin").exists()
     swarm(lab, "stack", "rm", "needs")
+
+
+def track(folder, files):
+    write(folder, files)
+    git(folder, "add", *files)
+    git(folder, "commit", "-qm", "change")
+
+
+def new_project(tmp_path, name, keys, files):
+    folder = tmp_path / name
+    commit(folder, {**compose(keys), **files})
+    return folder
+
+
+def test_build_gets_neither_the_repository_nor_undecided_paths(lab, tmp_path):
+    folder = new_project(tmp_path, "repo", "build: .", {
+        "Dockerfile": "FROM busybox:1\nRUN --mount=target=/s cp -r /s /app\n"})
+    create(folder, "notes dist/app.js dist/app.map")
+    assert "./notes" in swarm(lab, "deploy", cwd=folder, fails=True).stderr
+    typo = swarm(lab, "deploy", "--no-upload=notes", "--upload=dist", "--no-upload=dist/map", cwd=folder, fails=True)
+    assert "--no-upload ./dist/map: this path does not exist" in typo.stderr
+    swarm(lab, "deploy", "--no-upload=notes", "--upload=dist", "--no-upload=dist/app.map", cwd=folder)
+    track(folder, {"Dockerfile": "FROM busybox:1\nCOPY . /app\n"})
+    swarm(lab, "deploy", cwd=folder)
+    app = root_of(lab, "repo") / "app"
+    assert sorted(os.listdir(app)) == ["Dockerfile", "compose.yaml", "dist"] and os.listdir(app / "dist") == ["app.js"]
+
+    swarm(lab, "deploy", "--upload=.git", cwd=folder)
+    assert (root_of(lab, "repo") / "app/.git/HEAD").exists()
+    for name in ("app.js", "app.map"):
+        (folder / "dist" / name).unlink()
+    assert "./dist has none of the untracked files" in swarm(lab, "deploy", cwd=folder, fails=True).stderr
+    swarm(lab, "stack", "rm", "repo")
+
+
+def test_onbuild_of_a_base_image_gets_no_undecided_path(lab, tmp_path):
+    write(tmp_path / "base", {"Dockerfile": "FROM busybox:1\nONBUILD COPY . /app\n"})
+    swarm(lab, "build", "-t", "onbuild:1", tmp_path / "base")
+    folder = new_project(tmp_path, "onbuild", "build: .", {"Dockerfile": "FROM onbuild:1\n"})
+    create(folder, "notes")
+    assert "notes, which Git does not track" in swarm(lab, "deploy", cwd=folder, fails=True).stderr
+    swarm(lab, "deploy", "--no-upload=notes", cwd=folder)
+    assert sorted(os.listdir(root_of(lab, "onbuild") / "app")) == ["Dockerfile", "compose.yaml"]
+    swarm(lab, "stack", "rm", "onbuild")
+
+
+def test_decisions_follow_git_in_a_mount_that_tasks_have_written(lab, tmp_path):
+    folder = new_project(tmp_path, "follow", "image: 'busybox:1', volumes: ['./www:/www']",
+                         {"www/index": "", "www/key": "k", "www/db.json": "[]"})
+    create(folder, "www/vendor/a www/vendor/b www/draft www/logo")
+    assert deploy_and_answer(lab, folder, upload=["www/vendor", "www/logo"]) == 1
+    swarm(lab, "service", "exec", "follow_app", "sh", "-c", "echo '[1]' >/www/db.json")
+    git(folder, "rm", "-q", "--cached", "www/key", "www/db.json")
+    git(folder, "add", "www/draft", "www/logo")
+    (folder / "www/vendor/b").unlink()
+    r = swarm(lab, "deploy", "--no-upload=www/key", "--no-upload=www/db.json", cwd=folder)
+    www = root_of(lab, "follow") / "www"
+    assert "WARNING" not in r.output and (www / "db.json").read_text() == "[1]\n"
+    assert sorted(os.listdir(www)) == ["db.json", "draft", "index", "logo", "vendor"]
+    assert os.listdir(www / "vendor") == ["a"]
+
+    git(folder, "rm", "-qf", "www/logo")
+    r = swarm(lab, "deploy", "--no-upload=www/vendor", cwd=folder)
+    swarm(lab, *re.search(r"after this deploy: .*?swarm (.*)", r.stderr)[1].split())
+    assert sorted(os.listdir(root_of(lab, "follow") / "www")) == ["db.json", "draft", "index"]
+    swarm(lab, "stack", "rm", "--volumes", "--force", "follow")
+
+
+def test_path_that_one_mount_names_reaches_no_other_mount_or_build_unasked(lab, tmp_path):
+    folder = new_project(tmp_path, "nested", "build: ., volumes: ['.:/www:ro', './certs:/certs:ro']",
+                         {"Dockerfile": "FROM busybox:1\nCOPY . /app\n"})
+    create(folder, "certs/key")
+    refusal = swarm(lab, "deploy", cwd=folder, fails=True).stderr
+    assert "this mount would get ./certs" in refusal and "a build would take ./certs" in refusal
+    assert "--no-upload" not in refusal
+    track(folder, {".dockerignore": "certs\n"})
+    swarm(lab, "deploy", "--upload=certs", cwd=folder)
+    git(folder, "clone", "-q", folder, tmp_path / "ci/nested")
+    swarm(lab, "deploy", cwd=tmp_path / "ci/nested")
+    root = root_of(lab, "nested")
+    assert (root / "certs/key").exists() and (root / "www/certs/key").exists() and not (root / "app/certs").exists()
+    swarm(lab, "stack", "rm", "nested")
+
+
+def test_checkout_that_git_does_not_trust_is_refused(lab, tmp_path):
+    folder = new_project(tmp_path, "foreign", "image: 'busybox:1', volumes: ['.:/www:ro']", {})
+    subprocess.run(["chown", "-R", "4321", folder], check=True, timeout=60)
+    env = {"GIT_CONFIG_GLOBAL": str(tmp_path / "config"), "GIT_CONFIG_NOSYSTEM": "1"}
+    refusal = swarm(lab, "deploy", cwd=folder, env=env, fails=True).stderr
+    subprocess.run(refusal.splitlines()[-1], shell=True, env={**os.environ, **env}, check=True, timeout=60)
+    swarm(lab, "deploy", "--dry-run", cwd=folder, env=env)
 
 
 def obey(lab, rnd, folder, marked):

@@ -127,7 +127,9 @@ static void remove_list(struct removal *x, json_t *list, const char *before, con
         SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
         struct sw_err err;
 
-        printf("Removing %s %s\n", kind, js_str(o, name_path));
+        /* The secrets that hold a project's files are none of the user's. */
+        if (*cmd_label(o, SW_LABEL_PROJECT_PATH) == '\0')
+            printf("Removing %s %s\n", kind, js_str(o, name_path));
         fflush(stdout);
         url_path(&url, before, id, "");
         if (!js_bool(o, "Removed") && delete_path(x, sw_buf_str(&url), &err) < 0) {

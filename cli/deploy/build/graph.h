@@ -20,7 +20,7 @@ struct build_node {
     json_t *settings;    /* @build without what cannot affect the image */
     json_t *needs;       /* a tag of another node -> where it is named */
 
-    json_t *omitted; /* the set of the untracked paths that its contexts leave out; or NULL */
+    json_t *omitted; /* as listing_omissions.paths, for the untracked paths of its contexts */
 
     /* Of build_reuse(). */
     json_t *files; /* the digests that solve_request.sent may have; NULL if there is no key */

@@ -55,6 +55,17 @@ void images_fini(struct deploy_images *images)
     json_decref(images->own_tags);
 }
 
+static void add_omitted(const struct deploy_context *c, const struct strv *paths, bool is_decided,
+                        json_t *omitted)
+{
+    for (size_t i = 0; i < paths->n; i++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *path = project_join(c->given, project_below(c->dir, paths->v[i]));
+
+        json_object_set_new_nocheck(omitted, path, json_boolean(is_decided));
+    }
+}
+
 void images_omit(struct deploy_images *images, const struct deploy_contexts *contexts)
 {
     for (size_t i = 0; i < contexts->n; i++) {
@@ -64,12 +75,8 @@ void images_omit(struct deploy_images *images, const struct deploy_contexts *con
         assert(!images->builds->is_reading);
         if (node->omitted == NULL)
             node->omitted = json_object();
-        for (size_t k = 0; k < c->omitted.n; k++) {
-            SW_CLEANUP(sw_free_ptr)
-            char *path = project_join(c->given, project_below(c->dir, c->omitted.v[k]));
-
-            json_object_set_new_nocheck(node->omitted, path, json_true());
-        }
+        add_omitted(c, &c->unasked, false, node->omitted);
+        add_omitted(c, &c->omitted, true, node->omitted);
     }
 }
 

@@ -8,8 +8,10 @@
 #include "cli/cmd/builder/build_session.h"
 #include "cli/cmd/compose/compose.h"
 #include "cli/deploy/build/graph.h"
+#include "cli/project/archive.h"
 #include "cli/project/build_inputs.h"
 #include "cli/project/path.h"
+#include "cli/render/escape.h"
 #include "cli/spec/imageref.h"
 #include "common/base/macro.h"
 #include "common/dockerfile/dockerfile.h"
@@ -196,6 +198,19 @@ static struct run *next_run(const struct runs *all, bool is_idle)
     return is_idle ? unknown : NULL;
 }
 
+/* A program such as "git describe" may have failed for that reason. */
+static void mention_git(const struct runs *all, const struct build_node *n)
+{
+    SW_CLEANUP(sw_free_ptr) char *git = project_join(js_str(n->build, "build.context"), ".git");
+    SW_CLEANUP(sw_free_ptr) char *relative = project_relative(all->source->dir, git);
+    SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(relative);
+
+    if (json_is_true(json_object_get(n->omitted, git)))
+        escape_print_line(stderr,
+                          "The build has not got %s. If it runs git there, pass --upload %s.",
+                          relative, word);
+}
+
 static int wait_for_one(struct runs *all, struct sw_err *err)
 {
     const struct solve_request *o = NULL;
@@ -213,6 +228,7 @@ static int wait_for_one(struct runs *all, struct sw_err *err)
             "%s is a recovery key, so the build has not got it; move it out of the project",
             stack_shown_path(r->recovery_keys.v[i]));
     if (status < 0) {
+        mention_git(all, n);
         (void)sw_err_wrap(err, "failed to build");
         return deploy_place_error(all->command, "service", n->service, err);
     }

@@ -81,6 +81,15 @@ static void omit_foreign_networks(struct deploy_plan *p)
     }
 }
 
+static void remember_path(const struct deploy_mounts *m, json_t *inputs, const char *member,
+                          const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *relative = project_relative(m->source->dir, path);
+
+    if (!js_array_has(js_get(inputs, member), relative))
+        js_append_str(js_arr(inputs, member), relative);
+}
+
 static void remember_choices(const struct deploy_mounts *m, const struct deploy_files *files,
                              json_t *inputs)
 {
@@ -89,13 +98,17 @@ static void remember_choices(const struct deploy_mounts *m, const struct deploy_
 
     js_del(inputs, "Ignored");
     js_del(inputs, "Links");
+    js_del(inputs, "Filled");
+    for (size_t i = 0; i < files->filled.n; i++)
+        remember_path(m, inputs, "Filled", files->filled.v[i]);
     for (size_t i = 0; i < m->choices->patterns.n; i++)
         js_append_str(js_arr(inputs, "Ignored"), m->choices->patterns.v[i]);
-    for (size_t i = 0; i < files->by_pattern.n; i++) {
+    for (size_t i = 0; i < files->untracked.n; i++) {
         SW_CLEANUP(sw_free_ptr)
-        char *relative = project_relative(m->source->dir, files->by_pattern.v[i]);
+        char *relative = project_relative(m->source->dir, files->untracked.v[i]);
 
         json_object_del(js_get(inputs, "Uploads"), relative);
+        remember_path(m, inputs, "Untracked", files->untracked.v[i]);
     }
     json_object_foreach(m->choices->links, path, target)
     {
@@ -121,10 +134,9 @@ static json_t *inputs_to_remember(const struct deploy_mounts *m, const struct de
 
         json_object_set_new(uploads, relative, json_false());
     }
-    /* The permission to replace data holds once. */
-    for (size_t i = 0; i < files->replaced.n; i++) {
+    for (size_t i = 0; i < files->spent.n; i++) {
         SW_CLEANUP(sw_free_ptr)
-        char *relative = project_relative(m->source->dir, files->replaced.v[i]);
+        char *relative = project_relative(m->source->dir, files->spent.v[i]);
 
         json_object_del(uploads, relative);
     }

@@ -2,7 +2,8 @@
  * inputs.c - the options of "swarm deploy" that a stack remembers. The leader stores them as
  *
  *   {"Directory": path, "Files": [path], "EnvFiles": [path], "Profiles": [name], "Uploads": {path: bool},
- *    "Ignored": ["FILE:PATTERN" whose paths are left out], "Links": {uploaded path: its target}}
+ *    "Ignored": ["FILE:PATTERN" whose paths are left out], "Untracked": [path that is left out until Git tracks it],
+ *    "Links": {uploaded path: its target}, "Filled": [uploaded path from which a build has got untracked files]}
  *
  * "Directory" is the project directory, relative to the one that the command takes without options. The other
  * paths are relative to it, so they hold in every clone. Clusters store this format.
@@ -133,6 +134,7 @@ static bool recall(const struct recall *r, const struct kind *k, const char *bas
 static void recall_uploads(const struct recall *r, const char *base)
 {
     static const char *const names[] = { "no-upload", "upload" };
+    static const char *const members[] = { "Ignored", "Untracked", "Links", "Filled" };
     json_t *uploads = js_obj(r->out->inputs, "Uploads");
     const char *earlier;
     json_t *is_sent;
@@ -146,8 +148,8 @@ static void recall_uploads(const struct recall *r, const char *base)
             json_object_set_new(uploads, path, json_boolean(sent));
         }
     }
-    json_object_set(r->out->inputs, "Ignored", remembered(r, "upload", "Ignored"));
-    json_object_set(r->out->inputs, "Links", remembered(r, "upload", "Links"));
+    for (size_t i = 0; i < SW_ARRAY_LEN(members); i++)
+        json_object_set(r->out->inputs, members[i], remembered(r, "upload", members[i]));
     json_object_foreach(remembered(r, "upload", "Uploads"), earlier, is_sent)
     {
         SW_CLEANUP(sw_free_ptr) char *joined = project_join(base, earlier);

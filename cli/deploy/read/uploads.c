@@ -68,6 +68,15 @@ static void read_links(const struct deploy_source *s, struct deploy_choices *c)
     }
 }
 
+static void read_remembered(const struct deploy_source *s, const char *member, struct strv *out)
+{
+    const json_t *relative;
+    size_t i;
+
+    json_array_foreach(js_get(s->project.inputs, member), i, relative)
+        strv_take(out, project_join(s->dir, js_text(relative)));
+}
+
 int uploads_read(const struct deploy_source *s, struct deploy_choices *out, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv typed = { 0 };
@@ -78,6 +87,8 @@ int uploads_read(const struct deploy_source *s, struct deploy_choices *out, stru
     add_paths(s, args_list(s->command->args, "upload"), &out->upload);
     add_paths(s, args_list(s->command->args, "no-upload"), &out->no_upload);
     read_links(s, out);
+    read_remembered(s, "Untracked", &out->untracked);
+    read_remembered(s, "Filled", &out->filled);
     cmd_append_texts(&out->patterns, js_get(s->project.inputs, "Ignored"));
     uploads_typed(s, "no-upload", &typed);
     if (project_find_patterns(&typed, patterns, err) < 0)

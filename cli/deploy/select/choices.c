@@ -31,8 +31,11 @@ enum choice choice_by_path(const struct deploy_choices *c, const char *top, cons
     return has_any_inside(path, &c->upload) ? CHOICE_BY_ENTRY : CHOICE_OPEN;
 }
 
-enum choice choice_by_pattern(const struct deploy_choices *c, const char *pattern)
+enum choice choice_for_untracked(const struct deploy_choices *c, const char *path,
+                                 const char *pattern)
 {
+    if (project_nearest(&c->untracked, path) != nullptr)
+        return CHOICE_OMIT;
     return pattern != nullptr && strv_has(&c->patterns, pattern) ? CHOICE_OMIT : CHOICE_OPEN;
 }
 
@@ -42,5 +45,7 @@ void choices_fini(struct deploy_choices *c)
     strv_fini(&c->no_upload);
     strv_fini(&c->patterns);
     strv_fini(&c->ignored);
+    strv_fini(&c->untracked);
+    strv_fini(&c->filled);
     json_decref(c->links);
 }

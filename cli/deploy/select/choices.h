@@ -9,7 +9,10 @@ struct deploy_choices {            /* {0} is empty. Paths are absolute. */
     struct strv upload, no_upload; /* typed or remembered */
     struct strv patterns;          /* of project_find_patterns(): what they ignore is left out */
     struct strv ignored;           /* the typed paths of @no_upload that one of those ignores */
-    json_t *links; /* path in @upload -> its target, if it is or was a symbolic link */
+    struct strv
+        untracked;      /* remembered: they are left out for as long as Git does not track them */
+    struct strv filled; /* remembered: deploy_contexts.filled of the last deploy */
+    json_t *links;      /* path in @upload -> its target, if it is or was a symbolic link */
 };
 
 enum choice : unsigned char {
@@ -26,8 +29,9 @@ enum choice : unsigned char {
  * The nearest option wins. A --no-upload above @top is about the files of a mount, and does not count.
  */
 enum choice choice_by_path(const struct deploy_choices *c, const char *top, const char *path);
-/** choice_by_pattern() - for a path that no option names. @pattern: the one that ignores it, or NULL. */
-enum choice choice_by_pattern(const struct deploy_choices *c, const char *pattern);
+/** choice_for_untracked() - for a @path that no option names. @pattern: the one that ignores it, or NULL. */
+enum choice choice_for_untracked(const struct deploy_choices *c, const char *path,
+                                 const char *pattern);
 
 void choices_fini(struct deploy_choices *c);
 

@@ -7,9 +7,11 @@
 #include "cli/base/text.h"
 #include "cli/deploy/build/graph.h"
 #include "cli/deploy/read/inputs.h"
+#include "cli/deploy/read/uploads.h"
 #include "cli/project/archive.h"
 #include "cli/project/untracked.h"
 #include "common/base/array.h"
+#include "common/base/path.h"
 
 static int add_context(const struct deploy_source *s, struct deploy_context c,
                        struct deploy_contexts *all, struct sw_err *err)
@@ -49,8 +51,10 @@ void contexts_fini(struct deploy_contexts *all)
     for (size_t i = 0; i < all->n; i++) {
         sw_free(all->v[i].dir);
         strv_fini(&all->v[i].omitted);
+        strv_fini(&all->v[i].unasked);
     }
     sw_free(all->v);
+    strv_fini(&all->filled);
     project_git_fini(&all->git);
     questions_fini(&all->open);
 }
@@ -72,20 +76,29 @@ struct selection {
     struct deploy_context *context;
     struct sw_ignore *ignore;
     struct strv undecided; /* no option names them */
+    struct strv filled;    /* see deploy_contexts */
 };
 
 static void selection_fini(struct selection *x)
 {
     sw_ignore_free(x->ignore);
     strv_fini(&x->undecided);
+    strv_fini(&x->filled);
 }
 
 static void decide_by_path(struct selection *x, const char *top, const char *path)
 {
     SW_CLEANUP(strv_fini) struct strv entries = { 0 };
 
+    /* It has every earlier version and stash, and often a token, so only its own name sends it. */
+    if (strcmp(sw_path_base(path), ".git") == 0 && !strv_has(&x->choices->upload, path)) {
+        strv_add(&x->context->omitted, path);
+        return;
+    }
     switch (choice_by_path(x->choices, top, path)) {
     case CHOICE_SEND:
+        if (project_has_content(path, x->context->dir, x->ignore))
+            sw_strs_insert(&x->filled, project_nearest(&x->choices->upload, path));
         break;
     case CHOICE_OMIT:
         strv_add(&x->context->omitted, path);
@@ -164,7 +177,7 @@ static json_t *general_lines(const struct selection *x, const struct project_git
 
         if (pattern == nullptr || json_object_get(lines, pattern) != nullptr ||
             strchr(project_below(x->context->dir, path) + 1, '/') == nullptr ||
-            choice_by_pattern(x->choices, pattern) != CHOICE_OPEN)
+            choice_for_untracked(x->choices, path, pattern) != CHOICE_OPEN)
             continue;
         line = general_line(x, git, pattern);
         json_object_set_new(lines, pattern, line != nullptr ? js_string(line) : json_null());
@@ -172,23 +185,11 @@ static json_t *general_lines(const struct selection *x, const struct project_git
     return lines;
 }
 
-static bool copies_git(const struct deploy_context *c)
-{
-    SW_CLEANUP(strv_fini) struct strv git = { 0 };
-    SW_CLEANUP(strv_fini) struct strv copied = { 0 };
-
-    strv_take(&git, project_join(c->dir, ".git"));
-    if (lstat(git.v[0], &(struct stat){ 0 }) == 0)
-        build_context_select(&c->build, &git, false, &copied);
-    return copied.n > 0;
-}
-
 static void decide_by_pattern(struct selection *x, const json_t *patterns,
                               struct deploy_contexts *all)
 {
     SW_CLEANUP(sw_free_ptr) char *ignore_file = build_context_ignore_file(&x->context->build);
     json_auto_t *lines = general_lines(x, &all->git, patterns);
-    const size_t first = all->open.n;
 
     for (size_t i = 0; i < x->undecided.n; i++) {
         const char *path = x->undecided.v[i];
@@ -196,19 +197,30 @@ static void decide_by_pattern(struct selection *x, const json_t *patterns,
         const char *general =
             pattern != nullptr ? json_string_value(json_object_get(lines, pattern)) : nullptr;
 
-        if (choice_by_pattern(x->choices, pattern) == CHOICE_OMIT) {
+        if (choice_for_untracked(x->choices, path, pattern) == CHOICE_OMIT) {
             strv_add(&x->context->omitted, path);
             continue;
         }
-        questions_add(&all->open,
-                      (struct question){
-                          .path = cli_strdup(path),
-                          .is_directory = project_is_directory(path),
-                          .pattern = pattern != nullptr ? cli_strdup(pattern) : nullptr,
-                          .ignore_file = cli_strdup(ignore_file),
-                          .ignore_line = general != nullptr ? cli_strdup(general)
-                                                            : literal_line(x->context->dir, path),
-                          .copies_git = all->open.n == first && copies_git(x->context) });
+        questions_add(&all->open, (struct question){
+                                      .path = cli_strdup(path),
+                                      .is_directory = project_is_directory(path),
+                                      .pattern = pattern != nullptr ? cli_strdup(pattern) : nullptr,
+                                      .ignore_file = cli_strdup(ignore_file),
+                                      .ignore_line = general != nullptr
+                                                         ? cli_strdup(general)
+                                                         : literal_line(x->context->dir, path) });
+    }
+}
+
+/* Nobody is asked about these, unless the build then requests one. */
+static void decide_unseen(const struct selection *x, const json_t *patterns)
+{
+    for (size_t i = 0; i < x->undecided.n; i++) {
+        const char *path = x->undecided.v[i];
+        const char *pattern = json_string_value(json_object_get(patterns, path));
+        const bool is_declined = choice_for_untracked(x->choices, path, pattern) == CHOICE_OMIT;
+
+        strv_add(is_declined ? &x->context->omitted : &x->context->unasked, path);
     }
 }
 
@@ -217,19 +229,31 @@ static int select_context(const struct deploy_choices *choices, struct deploy_co
 {
     SW_CLEANUP(selection_fini) struct selection x = { .choices = choices, .context = c };
     SW_CLEANUP(strv_fini) struct strv untracked = { 0 };
+    SW_CLEANUP(selection_fini) struct selection rest = x;
     SW_CLEANUP(strv_fini) struct strv taken = { 0 };
+    SW_CLEANUP(strv_fini) struct strv unseen = { 0 };
+    SW_CLEANUP(strv_fini) struct strv undecided = { 0 };
     json_auto_t *patterns = json_object();
     struct sw_err invalid; /* the build reports it */
 
-    if (build_context_rules(&c->build, &x.ignore, &invalid) < 0)
+    if (build_context_rules(&c->build, &x.ignore, &invalid) < 0 ||
+        build_context_rules(&c->build, &rest.ignore, &invalid) < 0)
         return 0;
     project_list_untracked(&all->git, c->dir, x.ignore, &untracked);
-    build_context_select_unnamed(&c->build, &untracked, &taken);
+    build_context_select_unnamed(&c->build, &untracked, &taken, &unseen);
     for (size_t i = 0; i < taken.n; i++)
         decide_by_path(&x, taken.v[i], taken.v[i]);
-    if (project_find_patterns(&x.undecided, patterns, err) < 0)
+    for (size_t i = 0; i < unseen.n; i++)
+        decide_by_path(&rest, unseen.v[i], unseen.v[i]);
+    cmd_append(&undecided, &x.undecided);
+    if (choices->patterns.n > 0)
+        cmd_append(&undecided, &rest.undecided);
+    if (project_find_patterns(&undecided, patterns, err) < 0)
         return err->code;
     decide_by_pattern(&x, patterns, all);
+    decide_unseen(&rest, patterns);
+    for (size_t i = 0; i < x.filled.n; i++)
+        sw_strs_insert(&all->filled, x.filled.v[i]);
     return 0;
 }
 
@@ -240,6 +264,7 @@ static int select_all(const struct deploy_choices *choices, struct deploy_contex
     all->open = (struct questions){ 0 };
     for (size_t i = 0; i < all->n; i++) {
         strv_fini(&all->v[i].omitted);
+        strv_fini(&all->v[i].unasked);
         if (select_context(choices, &all->v[i], all, err) < 0)
             return err->code;
     }
@@ -258,7 +283,7 @@ static void check_missing_uploads(const struct deploy_source *s,
         if (lstat(choices->upload.v[i], &(struct stat){ 0 }) < 0)
             strv_add(&missing, choices->upload.v[i]);
     }
-    build_context_select(&c->build, &missing, false, &needed);
+    build_context_select(&c->build, &missing, true, &needed);
     for (size_t i = 0; i < needed.n; i++) {
         SW_CLEANUP(sw_free_ptr) char *relative = project_relative(s->dir, needed.v[i]);
         SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(relative);
@@ -267,6 +292,38 @@ static void check_missing_uploads(const struct deploy_source *s,
                       "%s is missing, and a build needs it because of --upload\n"
                       "  Create it here, or deploy from a machine that has it.\n"
                       "  To deploy without it, pass --no-upload %s.",
+                      relative, word);
+    }
+}
+
+/* As after a build of "dist" that has failed, or in a clone. */
+static void check_emptied_uploads(const struct deploy_source *s,
+                                  const struct deploy_choices *choices,
+                                  const struct deploy_contexts *all, const struct deploy_context *c)
+{
+    SW_CLEANUP(strv_fini) struct strv typed = { 0 };
+    SW_CLEANUP(strv_fini) struct strv emptied = { 0 };
+    SW_CLEANUP(strv_fini) struct strv needed = { 0 };
+
+    uploads_typed(s, "upload", &typed);
+    for (size_t i = 0; i < choices->filled.n; i++) {
+        const char *path = choices->filled.v[i];
+
+        if (strv_has(&choices->upload, path) && !strv_has(&all->filled, path) &&
+            !strv_has(&typed, path) && project_is_directory(path) &&
+            (project_git_find(&all->git, path) != nullptr ||
+             !project_has_content(path, nullptr, nullptr)))
+            strv_add(project_below(path, c->dir) != nullptr ? &needed : &emptied, path);
+    }
+    build_context_select(&c->build, &emptied, true, &needed);
+    for (size_t i = 0; i < needed.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *relative = project_relative(s->dir, needed.v[i]);
+        SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(relative);
+
+        deploy_refuse(s->command,
+                      "%s has none of the untracked files that the last build has got from it\n"
+                      "  Create them here, or deploy from a machine that has them.\n"
+                      "  To build with it as it is, pass --upload %s.",
                       relative, word);
     }
 }
@@ -282,7 +339,10 @@ int contexts_select(const struct deploy_source *s, const struct deploy_choices *
         if (select_all(choices, out, err) < 0)
             return err->code;
     }
-    for (size_t i = 0; i < out->n; i++)
+    questions_refuse_unread(s->command, &out->git);
+    for (size_t i = 0; i < out->n; i++) {
         check_missing_uploads(s, choices, &out->v[i]);
+        check_emptied_uploads(s, choices, out, &out->v[i]);
+    }
     return 0;
 }

@@ -15,6 +15,8 @@ struct deploy_context {
     const char *given;   /* as the build has it; they differ if a symbolic link leads there */
     size_t node;         /* its index in the graph of the builds */
     struct strv omitted; /* the untracked paths that are left out; absolute, below @dir */
+    struct strv
+        unasked; /* the undecided ones that the Dockerfile does not read; an ONBUILD might */
 };
 
 struct deploy_contexts { /* {0} is empty. It has only those on this machine. */
@@ -22,6 +24,7 @@ struct deploy_contexts { /* {0} is empty. It has only those on this machine. */
     size_t n;
     struct project_git git;
     struct questions open;
+    struct strv filled; /* the uploads from which a build takes untracked files; absolute */
 };
 
 /** contexts_list() - find the contexts, and what Git tracks in them. Nothing is left out.

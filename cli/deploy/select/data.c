@@ -174,9 +174,18 @@ static bool is_sent_by_option(const struct project_tree *t, const char *path)
            access(path, F_OK) == 0;
 }
 
+static bool is_left_out(const struct deploy_mounts *m, const struct project_tree *t,
+                        const char *path)
+{
+    return project_is_declined(t, path) ||
+           (project_nearest(&m->choices->untracked, path) != nullptr &&
+            project_nearest(&t->upload, path) == nullptr &&
+            project_git_find(t->git, path) == nullptr);
+}
+
 bool data_check(const struct deploy_mounts *m, const struct project_tree *t,
                 const struct project_mount *mount, const struct project_archive *a, bool is_changed,
-                struct deploy_files *out)
+                struct strv *declined, struct deploy_files *out)
 {
     const char *root = project_nearest(&t->plan->volumes, mount->path);
     const size_t n_permits = out->permits.n;
@@ -218,9 +227,11 @@ bool data_check(const struct deploy_mounts *m, const struct project_tree *t,
                 if (digest == nullptr)
                     digest = digest_hex_of(sw_buf_str(&a->tar), a->tar.len);
                 if (!is_sent_by_option(t, path))
-                    strv_add(&out->replaced, path);
+                    strv_add(&out->spent, path); /* the permission holds once */
                 strv_take(&out->permits, permit_url(copy, js_text(each), digest));
-            } else if (!project_is_declined(t, path)) {
+            } else if (is_left_out(m, t, path)) {
+                sw_strs_insert(declined, path);
+            } else {
                 sw_strs_insert(&refused, path);
             }
         }

@@ -10,10 +10,11 @@
 #include "cli/project/archive.h"
 
 /** data_check() - refuse the deploy if the archive @a of @mount changes files that tasks have changed too, unless
- * a typed --upload names them. Those are added to @out. @is_changed: whether @a differs from the deployed archive.
+ * a typed --upload names them. Those are added to @out, and those that the user has left out to @declined.
+ * @is_changed: whether @a differs from the deployed archive.
  * Return: whether a node has to replace such a file, which takes a new version even of an unchanged archive. */
 bool data_check(const struct deploy_mounts *m, const struct project_tree *t,
                 const struct project_mount *mount, const struct project_archive *a, bool is_changed,
-                struct deploy_files *out);
+                struct strv *declined, struct deploy_files *out);
 
 #endif

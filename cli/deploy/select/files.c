@@ -8,6 +8,7 @@
 #include "cli/base/text.h"
 #include "cli/deploy/read/uploads.h"
 #include "cli/deploy/select/data.h"
+#include "cli/deploy/select/options.h"
 #include "cli/deploy/select/parts.h"
 #include "cli/project/archive.h"
 #include "cli/project/untracked.h"
@@ -21,71 +22,22 @@
 #define LABEL_KEEPS    "swarm.project.keeps-untracked" /* see make_archive() */
 #define LABEL_UNSENT   "swarm.project.unsent"          /* project_archive.unsent, one path a line */
 
+static constexpr int PACK_AGAIN = 1;
+
 #define NAMED_MAX 5 /* of the paths that are left out of one mount */
-
-static bool concerns_mounts(const struct project_tree *t, const char *path)
-{
-    return project_nearest(&t->sources, path) != NULL || project_contains_any(path, &t->sources);
-}
-
-static void check_typed(const struct deploy_mounts *m, const struct deploy_contexts *contexts,
-                        const struct project_tree *t, const char *option)
-{
-    const struct strv *given = args_list(m->command->typed, option);
-
-    /* Without either, a script may pass the option for the sake of another profile. */
-    for (size_t i = 0; i < given->n && t->sources.n + contexts->n > 0; i++) {
-        SW_CLEANUP(sw_free_ptr) char *path = uploads_path(m->source, given->v[i]);
-
-        if (*given->v[i] == '\0' || !(concerns_mounts(t, path) || contexts_have(contexts, path) ||
-                                      strv_has(&m->source->project.private_files, path)))
-            deploy_refuse(
-                m->command,
-                "--%s \"%s\": no service mounts this path of the project, or builds with it",
-                option, given->v[i]);
-    }
-}
-
-/* The files that were deployed from a missing mount stay, also from one that an upload has got. */
-static void check_missing_uploads(const struct deploy_mounts *m, const struct project_tree *t,
-                                  const json_t *deployed)
-{
-    SW_CLEANUP(strv_fini) struct strv typed = { 0 };
-
-    uploads_typed(m->source, "upload", &typed);
-    for (size_t i = 0; i < t->upload.n; i++) {
-        const char *path = t->upload.v[i];
-        SW_CLEANUP(sw_free_ptr) char *relative = project_relative(m->source->dir, path);
-        SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(relative);
-        const char *own = project_nearest(&m->plan.uploads, path);
-        const bool is_own = own != NULL && strcmp(own, path) == 0;
-
-        if (access(path, F_OK) == 0 || json_object_get(t->links, path) != NULL ||
-            (is_own ? json_object_get(deployed, relative) != NULL
-                    : own != NULL || strv_has(&t->sources, path) || strv_has(&typed, path)))
-            continue;
-        if (strv_has(&typed, path))
-            deploy_refuse(m->command, "--upload %s: this path does not exist", word);
-        else
-            deploy_refuse(m->command,
-                          "%s is missing, and the stack remembers --upload for it\n"
-                          "  Create it here, or deploy once from a machine that has it.\n"
-                          "  To deploy without it, pass --no-upload %s.",
-                          relative, word);
-    }
-}
 
 static void add_concerned(const struct project_tree *t, const struct strv *paths, struct strv *out)
 {
     for (size_t i = 0; i < paths->n; i++) {
-        if (concerns_mounts(t, paths->v[i]))
+        if (project_concerns_mounts(t, paths->v[i]))
             strv_add(out, paths->v[i]);
     }
 }
 
 /* Without an entry for a path inside a mount, the node would delete the tracked files that it has there. The
  * choice lasts until --upload names the path, because the file of this machine goes on differing. */
-static void find_unsent(json_t *deployed, struct project_tree *t)
+static void find_unsent(const struct deploy_mounts *m, json_t *deployed, const struct strv *answers,
+                        struct project_tree *t)
 {
     const json_t *versions;
     const char *relative;
@@ -95,7 +47,7 @@ static void find_unsent(json_t *deployed, struct project_tree *t)
         const char *volume = project_nearest(&t->plan->volumes, path);
         struct stat st;
 
-        if (volume != NULL && strv_has(&t->plan->written, volume) &&
+        if (volume != NULL && strv_has(&t->plan->written, volume) && !strv_has(answers, path) &&
             !strv_has(&t->private_files, path) && !project_contains_any(path, &t->sources) &&
             !project_contains_any(path, &t->upload) &&
             (project_git_find(t->git, path) != NULL || stat(path, &st) < 0 || !S_ISDIR(st.st_mode)))
@@ -108,8 +60,11 @@ static void find_unsent(json_t *deployed, struct project_tree *t)
         text_split(cmd_label(json_array_get(versions, 0), LABEL_UNSENT), '\n', &lines);
         for (size_t i = 0; i < lines.n && *lines.v[i] != '\0'; i++) {
             SW_CLEANUP(sw_free_ptr) char *path = project_join(t->plan->dir, lines.v[i]);
+            const bool is_added = project_nearest(&m->choices->untracked, path) != nullptr &&
+                                  project_git_find(t->git, path) != nullptr;
 
-            if (!project_contains_any(path, &t->upload) && !project_contains_any(path, &t->sources))
+            if (!is_added && !project_contains_any(path, &t->upload) &&
+                !project_contains_any(path, &t->sources))
                 strv_take(&t->unsent, sw_steal(path));
         }
     }
@@ -168,13 +123,11 @@ static void read_tree(const struct deploy_mounts *m, json_t *deployed, struct pr
     project_tree_read(tree);
     add_concerned(tree, &m->choices->upload, &tree->upload);
     add_concerned(tree, &m->choices->no_upload, &tree->no_upload);
-    check_missing_uploads(m, tree, deployed);
     cmd_append(&tree->no_upload, &tree->plan->imported);
     for (size_t i = 0; i < m->source->project.private_files.n; i++) {
         strv_add(&tree->private_files, m->source->project.private_files.v[i]);
         check_mounted_private(m, tree, m->source->project.private_files.v[i]);
     }
-    find_unsent(deployed, tree);
 }
 
 /* ---- one mounted path ------------------------------------------------------------------------ */
@@ -183,6 +136,7 @@ struct packed {
     const struct project_mount *mount; /* the first one */
     struct deploy_files *out;
     struct strv *undecided; /* of all mounts */
+    struct strv declined;   /* the files that tasks have changed, and that the user has left out */
     char *relative;
     struct project_archive archive;
     struct parts_content content; /* of @archive */
@@ -196,6 +150,7 @@ struct packed {
 static void packed_fini(struct packed *s)
 {
     sw_free(s->relative);
+    strv_fini(&s->declined);
     project_archive_fini(&s->archive);
     parts_content_fini(&s->content);
     json_decref(s->labels);
@@ -222,10 +177,26 @@ static bool lacks_untracked_files(const struct deploy_mounts *m, const json_t *n
     return a->first_untracked == NULL && access(path, F_OK) < 0 && !is_named(m, path);
 }
 
-/* Refuses the deploy if it would remove files of the version @newest that the user may still want. */
-static void check_removals(const struct deploy_mounts *m, const struct project_tree *t,
-                           const json_t *newest, const struct packed *s)
+/* 2.0 has put uploads into the archive of the mount above them. */
+static bool has_new_upload_inside(const struct project_tree *t, const json_t *deployed,
+                                  const char *path)
 {
+    for (size_t i = 0; i < t->plan->uploads.n; i++) {
+        const char *rest = project_below(path, t->plan->uploads.v[i]);
+        SW_CLEANUP(sw_free_ptr)
+        char *relative = project_relative(t->plan->dir, t->plan->uploads.v[i]);
+
+        if (rest != nullptr && *rest != '\0' && json_object_get(deployed, relative) == nullptr)
+            return true;
+    }
+    return false;
+}
+
+/* Refuses the deploy if it would remove files of the newest version that the user may still want. */
+static void check_removals(const struct deploy_mounts *m, const struct project_tree *t,
+                           const json_t *deployed, const struct packed *s)
+{
+    const json_t *newest = json_array_get(json_object_get(deployed, s->relative), 0);
     const struct project_archive *a = &s->archive;
     const char *path = s->mount->path;
     const bool has_option = is_named(m, path);
@@ -235,7 +206,7 @@ static void check_removals(const struct deploy_mounts *m, const struct project_t
     const bool is_empty = a->n_files == 0 && *cmd_label(newest, LABEL_TYPE) != '\0';
     SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(s->relative);
 
-    if (!has_option && !a->needs_upload && !project_contains_any(path, &t->plan->uploads) &&
+    if (!has_option && !a->needs_upload && !has_new_upload_inside(t, deployed, path) &&
         *cmd_label(newest, LABEL_UPLOADED) != '\0') {
         deploy_refuse(m->command,
                       "%s: %s has untracked files that were sent with --upload\n"
@@ -243,12 +214,18 @@ static void check_removals(const struct deploy_mounts *m, const struct project_t
                       "  Pass --no-upload %s to keep the deployed files.",
                       s->mount->place, s->relative, word);
     } else if (!only_tracked && (is_empty ? !has_option : lacks_untracked_files(m, newest, a))) {
+        /* An upload of a directory with tracked files would send all its untracked ones from now on. */
+        const bool names_file = !is_empty && project_git_find(t->git, path) != nullptr;
+        SW_CLEANUP(sw_free_ptr)
+        char *file = project_shell_word(cmd_label(newest, PARTS_LABEL_UNTRACKED));
+
         deploy_refuse(m->command,
                       "%s: %s lacks files that were deployed from it%s%s\n"
                       "  Pass --no-upload %s to keep all deployed files.\n"
-                      "  Pass --upload %s to remove the missing ones.",
+                      "  Pass --%s %s to remove the missing ones.",
                       s->mount->place, s->relative, is_empty ? "" : ", such as ",
-                      is_empty ? "" : cmd_label(newest, PARTS_LABEL_UNTRACKED), word, word);
+                      is_empty ? "" : cmd_label(newest, PARTS_LABEL_UNTRACKED), word,
+                      names_file ? "no-upload" : "upload", names_file ? file : word);
     } else if (a->withholds_private && *cmd_label(newest, PARTS_LABEL_NO_PRIVATE) == '\0') {
         for (size_t i = 0; i < a->private_files.n; i++) {
             SW_CLEANUP(sw_free_ptr) char *file = project_shell_word(a->private_files.v[i]);
@@ -288,6 +265,35 @@ static json_t *labels_for(const struct deploy_mounts *m, const struct project_tr
     return labels;
 }
 
+/* What one mount names, such as "./certs", is not meant for each mount above it. */
+static void check_nested_sources(const struct deploy_mounts *m, const struct project_tree *t,
+                                 const struct packed *s)
+{
+    const struct project_plan *plan = t->plan;
+
+    for (size_t i = 0; i < t->sources.n && project_git_find(t->git, s->mount->path) != nullptr;
+         i++) {
+        const char *path = t->sources.v[i];
+        SW_CLEANUP(sw_free_ptr) char *relative = project_relative(plan->dir, path);
+        SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(relative);
+
+        if (project_git_find(t->git, path) != nullptr ||
+            project_nearest(&t->upload, path) != nullptr || strv_has(&t->private_files, path) ||
+            !project_contains_any(path, &s->archive.files))
+            continue;
+        for (const struct project_mount *each = s->mount; each < plan->mounts + plan->n_mounts;
+             each++) {
+            if (strcmp(each->path, s->mount->path) == 0 && !mounts_in_place(plan, each, path))
+                deploy_refuse(m->command,
+                              "%s: this mount would get %s, which Git does not track, because "
+                              "another mount names it\n"
+                              "  To leave it out, move it out of the mounted directory.\n"
+                              "  If this mount may have it, add --upload %s.",
+                              each->place, relative, word);
+        }
+    }
+}
+
 /* Ignored directories usually have a local database. One with the output of a build would be missed. */
 static void check_build_output(const struct deploy_mounts *m, const struct packed *s)
 {
@@ -311,9 +317,27 @@ static void check_build_output(const struct deploy_mounts *m, const struct packe
             s->mount->place, s->relative, word, word);
 }
 
-static int choose_version(const struct deploy_mounts *m, const struct project_tree *tree,
-                          const json_t *versions, struct packed *s, struct sw_err *err)
+/* Return: true if the archive needs further entries, without which the node would warn of those files in every deploy. */
+static bool keep_declined(struct project_tree *t, const struct packed *s)
 {
+    const size_t n = t->unsent.n;
+
+    for (size_t i = 0; i < s->declined.n; i++) {
+        const char *path = s->declined.v[i];
+
+        if (project_nearest(&t->unsent, path) == nullptr &&
+            project_git_find(t->git, path) == nullptr &&
+            project_git_decides(t->plan, t->git, path) && !strv_has(&t->private_files, path))
+            strv_add(&t->unsent, path);
+    }
+    return t->unsent.n > n;
+}
+
+/* Return: 0; PACK_AGAIN; an error of the client. */
+static int choose_version(const struct deploy_mounts *m, struct project_tree *tree,
+                          const json_t *deployed, struct packed *s, struct sw_err *err)
+{
+    const json_t *versions = json_object_get(deployed, s->relative);
     const struct project_archive *a = &s->archive;
     json_t *newest = json_array_get(versions, 0), *same = NULL;
 
@@ -326,10 +350,12 @@ static int choose_version(const struct deploy_mounts *m, const struct project_tr
     if (parts_find(m->cluster, versions, s->labels, &s->content, &same, err) < 0)
         return err->code;
     if (same == NULL && newest != NULL)
-        check_removals(m, tree, newest, s);
+        check_removals(m, tree, deployed, s);
     if ((a->tar.len > 0 || newest != NULL) &&
-        data_check(m, tree, s->mount, a, same == NULL, s->out))
+        data_check(m, tree, s->mount, a, same == NULL, &s->declined, s->out))
         same = NULL;
+    if (keep_declined(tree, s))
+        return PACK_AGAIN;
     if (a->tar.len > 0)
         s->version = same != NULL ? json_incref(same)
                                   : parts_add(m->command->stack, s->labels, &s->content, s->out);
@@ -355,6 +381,9 @@ static bool is_news(const struct deploy_mounts *m, const struct packed *s)
     const json_t *old;
     size_t i;
 
+    /* The refusal for an upload that does not exist says enough. */
+    if (s->archive.is_missing && !s->is_kept && strv_has(&m->plan.uploads, s->mount->path))
+        return false;
     if (s->is_kept || s->state != NULL)
         return s->state != NULL && strcmp(s->state, "changed") == 0;
     json_array_foreach(js_get(cluster_spec(m->cluster, s->mount->spec), PROJECT_MOUNTS), i, old)
@@ -410,7 +439,6 @@ static void print_source(const struct packed *s)
 static int make_archive(const struct deploy_mounts *m, struct project_tree *tree,
                         const json_t *newest, const char *path, struct packed *s)
 {
-    const size_t n_entries = tree->n_entries, len_bytes = tree->len_bytes;
     int r;
 
     tree->keeps_untracked = (newest != nullptr ? *cmd_label(newest, LABEL_KEEPS) != '\0'
@@ -421,10 +449,7 @@ static int make_archive(const struct deploy_mounts *m, struct project_tree *tree
     r = project_archive_make(tree, path, &s->archive, &s->error);
     if (r < 0 || !tree->keeps_untracked || !s->archive.needs_upload)
         return r;
-    project_archive_fini(&s->archive);
-    s->archive = (struct project_archive){ 0 };
-    tree->n_entries = n_entries;
-    tree->len_bytes = len_bytes;
+    project_archive_discard(tree, &s->archive);
     tree->keeps_untracked = false;
     return project_archive_make(tree, path, &s->archive, &s->error);
 }
@@ -445,20 +470,38 @@ static void pack_source(const struct deploy_mounts *m, struct project_tree *tree
     parts_prefetch(m->cluster, json_object_get(deployed, s->relative), s->labels, &s->content);
 }
 
-static int prepare_source(const struct deploy_mounts *m, const struct project_tree *tree,
+static void pack_again(const struct deploy_mounts *m, struct project_tree *tree,
+                       const json_t *deployed, struct packed *s)
+{
+    const struct packed first = *s;
+
+    project_archive_discard(tree, &s->archive);
+    packed_fini(s);
+    *s = (struct packed){ .out = first.out, .undecided = first.undecided };
+    pack_source(m, tree, deployed, first.mount->path, s);
+}
+
+static int prepare_source(const struct deploy_mounts *m, struct project_tree *tree,
                           const json_t *deployed, struct packed *s, struct sw_err *err)
 {
     const struct project_plan *plan = tree->plan;
+    int r = s->error.code;
 
-    if (s->error.code == SW_E_INVALID) {
+    if (r == SW_E_INVALID) {
         deploy_refuse(m->command, "%s: %s: %s", s->mount->place, s->relative, s->error.msg);
         return 0;
     }
-    if (s->error.code < 0)
+    if (r < 0)
         *err = s->error;
-    if (s->error.code < 0 ||
-        choose_version(m, tree, json_object_get(deployed, s->relative), s, err) < 0)
+    else
+        r = choose_version(m, tree, deployed, s, err);
+    if (r < 0)
         return sw_err_wrap(err, "%s: %s", s->mount->place, s->relative);
+    if (r == PACK_AGAIN) { /* each time with more paths in tree->unsent */
+        pack_again(m, tree, deployed, s);
+        return prepare_source(m, tree, deployed, s, err);
+    }
+    check_nested_sources(m, tree, s);
     check_build_output(m, s);
     cmd_append(s->undecided, &s->archive.undecided);
     if (!strv_has(&plan->imported, s->mount->path) && (m->command->is_preview || is_news(m, s)))
@@ -483,7 +526,7 @@ static int ask_about(const struct deploy_choices *choices, const struct strv *un
         const char *path = undecided->v[i];
         const char *pattern = json_string_value(json_object_get(patterns, path));
 
-        if (choice_by_pattern(choices, pattern) == CHOICE_OPEN)
+        if (choice_for_untracked(choices, path, pattern) == CHOICE_OPEN)
             questions_add(
                 out, (struct question){ .path = cli_strdup(path),
                                         .is_directory = project_is_directory(path),
@@ -494,7 +537,8 @@ static int ask_about(const struct deploy_choices *choices, const struct strv *un
 
 /* All paths are packed first, so that they are compared with the cluster in one round trip. */
 static int prepare_sources(const struct deploy_mounts *m, struct project_tree *tree,
-                           const json_t *deployed, struct deploy_files *out, struct sw_err *err)
+                           const struct questions *of_builds, const json_t *deployed,
+                           struct deploy_files *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) struct packed *all = cli_alloc((tree->sources.n + 1) * sizeof(*all));
     SW_CLEANUP(strv_fini) struct strv undecided = { 0 };
@@ -508,23 +552,13 @@ static int prepare_sources(const struct deploy_mounts *m, struct project_tree *t
     for (size_t i = 0; i < tree->sources.n; i++) {
         if (r == 0)
             r = prepare_source(m, tree, deployed, &all[i], err);
+        for (size_t k = 0; k < of_builds->n; k++) {
+            if (project_contains_any(of_builds->v[k].path, &all[i].archive.files))
+                sw_strs_insert(&out->mounted, of_builds->v[k].path);
+        }
         packed_fini(&all[i]);
     }
     return r < 0 ? r : ask_about(m->choices, &undecided, &out->open, err);
-}
-
-/* The other paths of --no-upload mean more than their pattern, such as that the deployed files stay. */
-static void find_covered(const struct deploy_mounts *m, const struct project_tree *t,
-                         struct strv *out)
-{
-    for (size_t i = 0; i < m->choices->ignored.n; i++) {
-        const char *path = m->choices->ignored.v[i];
-
-        if (!concerns_mounts(t, path) ||
-            (project_git_decides(&m->plan, &m->git, path) &&
-             project_git_find(&m->git, path) == NULL && !project_contains_any(path, &t->sources)))
-            strv_add(out, path);
-    }
 }
 
 int files_select(const struct deploy_mounts *m, const struct deploy_contexts *contexts,
@@ -545,10 +579,10 @@ int files_select(const struct deploy_mounts *m, const struct deploy_contexts *co
         json_object_del(deployed, relative);
     }
     read_tree(m, deployed, &tree);
-    check_typed(m, contexts, &tree, "upload");
-    check_typed(m, contexts, &tree, "no-upload");
-    find_covered(m, &tree, &out->by_pattern);
-    return prepare_sources(m, &tree, deployed, out, err);
+    questions_refuse_unread(m->command, &m->git);
+    options_review(m, contexts, &tree, deployed, out);
+    find_unsent(m, deployed, &out->untracked, &tree);
+    return prepare_sources(m, &tree, &contexts->open, deployed, out, err);
 }
 
 void files_fini(struct deploy_files *f)
@@ -557,8 +591,10 @@ void files_fini(struct deploy_files *f)
     json_decref(f->parts);
     json_decref(f->chunks);
     strv_fini(&f->sent);
-    strv_fini(&f->replaced);
+    strv_fini(&f->spent);
     strv_fini(&f->permits);
     questions_fini(&f->open);
-    strv_fini(&f->by_pattern);
+    strv_fini(&f->untracked);
+    strv_fini(&f->filled);
+    strv_fini(&f->mounted);
 }

@@ -11,11 +11,13 @@ struct deploy_files {   /* {0} is empty */
     json_t *parts;      /* the secrets to create; or NULL */
     json_t *chunks;     /* of @parts: SHA-256 in hex -> the bytes */
     struct strv sent;   /* the regular files in @parts; absolute */
-    struct strv replaced; /* those whose --upload only overrides a change of tasks; absolute */
-    struct strv permits;  /* the requests that let the nodes replace what tasks have changed */
+    struct strv spent;  /* the paths whose --upload later deploys do not need; absolute */
+    struct strv permits; /* the requests that let the nodes replace what tasks have changed */
     struct questions open;
     struct strv
-        by_pattern; /* the typed paths of --no-upload for which the stack need only remember the pattern */
+        untracked;       /* the typed paths of --no-upload that only answer a question; absolute */
+    struct strv filled;  /* as in deploy_contexts */
+    struct strv mounted; /* the open paths of builds from which a mount sends files; absolute */
 };
 
 /** files_select() - pack the mounted paths, compare them with the cluster's, and print those that change.

@@ -35,11 +35,13 @@ static json_t *member(json_t *object, const char *key)
 }
 
 /* @groups: a pattern, or a path that none ignores -> path -> whether it is a directory. */
-static void add_groups(json_t *groups, const struct questions *all)
+static void add_groups(json_t *groups, const struct questions *all, const struct strv *except)
 {
     for (size_t i = 0; i < all->n; i++) {
         const struct question *q = &all->v[i];
 
+        if (strv_has(except, q->path))
+            continue;
         json_object_set_new_nocheck(member(groups, q->pattern != nullptr ? q->pattern : q->path),
                                     q->path, json_boolean(q->is_directory));
     }
@@ -67,17 +69,17 @@ static void put_group(const char *dir, json_t *paths, struct sw_buf *list, struc
     sw_buf_putc(list, '\n');
 }
 
-static void put_ignore_lines(const char *dir, const struct questions *all, struct sw_buf *text)
+static void put_ignore_lines(const char *dir, const struct questions *all,
+                             const struct strv *except, struct sw_buf *text)
 {
     json_auto_t *files = json_object();
     const char *file, *line;
     json_t *lines, *each;
 
     for (size_t i = 0; i < all->n; i++) {
-        json_object_set_new_nocheck(member(files, all->v[i].ignore_file), all->v[i].ignore_line,
-                                    json_true());
-        if (all->v[i].copies_git)
-            json_object_set_new(member(files, all->v[i].ignore_file), ".git", json_true());
+        if (!strv_has(except, all->v[i].path))
+            json_object_set_new_nocheck(member(files, all->v[i].ignore_file), all->v[i].ignore_line,
+                                        json_true());
     }
     json_object_foreach(files, file, lines)
     {
@@ -93,8 +95,37 @@ static void put_ignore_lines(const char *dir, const struct questions *all, struc
     }
 }
 
+static void refuse_mounted(const struct deploy_command *c, const char *dir,
+                           const struct question *q)
+{
+    SW_CLEANUP(sw_free_ptr) char *relative = project_relative(dir, q->path);
+    SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(relative);
+    SW_CLEANUP(sw_free_ptr) char *file = project_relative(dir, q->ignore_file);
+
+    deploy_refuse(c,
+                  "a build would take %s, which Git does not track, and which a mount sends\n"
+                  "  To leave it out of the build only, append to %s:\n    %s\n"
+                  "  If the image may have it, add --upload %s.",
+                  relative, file, q->ignore_line, word);
+}
+
+void questions_refuse_unread(const struct deploy_command *c, const struct project_git *git)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *top = git->unread != nullptr ? project_shell_word(git->unread) : nullptr;
+
+    if (top != nullptr)
+        deploy_refuse(c,
+                      "Git cannot say which files of %s belong to the project: %s\n"
+                      "  If git is missing, install it. If the checkout belongs to another user "
+                      "whom you trust, run:\n"
+                      "    git config --global --add safe.directory %s",
+                      top, git->failure, top);
+}
+
 void questions_refuse(const struct deploy_command *c, const char *dir,
-                      const struct questions *of_mounts, const struct questions *of_builds)
+                      const struct questions *of_mounts, const struct questions *of_builds,
+                      const struct strv *mounted)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf options = SW_BUF_INIT;
@@ -104,10 +135,14 @@ void questions_refuse(const struct deploy_command *c, const char *dir,
     json_t *paths;
     size_t n = 0;
 
-    if (of_mounts->n + of_builds->n == 0)
+    for (size_t i = 0; i < of_builds->n; i++) {
+        if (strv_has(mounted, of_builds->v[i].path))
+            refuse_mounted(c, dir, &of_builds->v[i]);
+    }
+    add_groups(groups, of_mounts, mounted);
+    add_groups(groups, of_builds, mounted);
+    if (json_object_size(groups) == 0)
         return;
-    add_groups(groups, of_mounts);
-    add_groups(groups, of_builds);
     sw_buf_printf(&text, "%s would take paths that Git does not track:\n",
                   of_builds->n == 0   ? "a mount"
                   : of_mounts->n == 0 ? "a build"
@@ -132,6 +167,6 @@ void questions_refuse(const struct deploy_command *c, const char *dir,
                   "  To send one, write --upload in place of its --no-upload, or add it to Git. "
                   "The stack remembers both options.",
                   command);
-    put_ignore_lines(dir, of_builds, &text);
+    put_ignore_lines(dir, of_builds, mounted, &text);
     deploy_refuse(c, "%s", sw_buf_str(&text));
 }

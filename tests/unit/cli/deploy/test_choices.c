@@ -51,9 +51,12 @@ static void pattern_holds_only_for_its_own_file(void **)
     SW_CLEANUP(choices_fini) struct deploy_choices c = { 0 };
 
     strv_add(&c.patterns, "logs/.gitignore:*");
-    assert_int_equal(choice_by_pattern(&c, "logs/.gitignore:*"), CHOICE_OMIT);
-    assert_int_equal(choice_by_pattern(&c, "keys/.gitignore:*"), CHOICE_OPEN);
-    assert_int_equal(choice_by_pattern(&c, nullptr), CHOICE_OPEN);
+    assert_int_equal(choice_for_untracked(&c, "/p/a", "logs/.gitignore:*"), CHOICE_OMIT);
+    assert_int_equal(choice_for_untracked(&c, "/p/a", "keys/.gitignore:*"), CHOICE_OPEN);
+    assert_int_equal(choice_for_untracked(&c, "/p/a", nullptr), CHOICE_OPEN);
+    strv_add(&c.untracked, "/p/a");
+    assert_int_equal(choice_for_untracked(&c, "/p/a/b", nullptr), CHOICE_OMIT);
+    assert_int_equal(choice_for_untracked(&c, "/p/ab", nullptr), CHOICE_OPEN);
 }
 
 static void ask(struct questions *all, const char *path, const char *pattern, const char *line)
@@ -77,7 +80,7 @@ static char *refusal(const struct questions *of_mounts, const struct questions *
                                       .refusals = &refusals };
     char *text;
 
-    questions_refuse(&c, "/p", of_mounts, of_builds);
+    questions_refuse(&c, "/p", of_mounts, of_builds, &(struct strv){ 0 });
     assert_in_range(refusals.texts.n, 0, 1);
     text = strv_join(&refusals.texts, "");
     strv_fini(&refusals.texts);

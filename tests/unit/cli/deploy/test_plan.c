@@ -110,12 +110,12 @@ static void stack_remembers_what_later_deploys_need(void **)
 {
     struct {
         const char *typed;
-        char *replaced, *by_pattern, *excluded;
+        char *spent, *untracked, *excluded;
         const char *expected;
     } cases[] = {
         { "{'./a':true}", .expected = "{'./a':true}" },
-        { "{'./a':true}", .replaced = (char[]){ "/p/a" }, .expected = "{}" },
-        { "{'./a':false,'./b':false}", .by_pattern = (char[]){ "/p/a" },
+        { "{'./a':true}", .spent = (char[]){ "/p/a" }, .expected = "{}" },
+        { "{'./a':false,'./b':false}", .untracked = (char[]){ "/p/a" },
           .expected = "{'./b':false}" },
         { "{}", .excluded = (char[]){ "/p/a" }, .expected = "{'./a':false}" },
     };
@@ -129,8 +129,8 @@ static void stack_remembers_what_later_deploys_need(void **)
                                               .cluster = &(struct deploy_cluster){ 0 },
                                               .choices = &no_choices,
                                               .excluded = list_of(&cases[i].excluded) };
-        const struct deploy_files files = { .replaced = list_of(&cases[i].replaced),
-                                            .by_pattern = list_of(&cases[i].by_pattern) };
+        const struct deploy_files files = { .spent = list_of(&cases[i].spent),
+                                            .untracked = list_of(&cases[i].untracked) };
         SW_CLEANUP(plan_fini)
         struct deploy_plan plan = plan_project(&mounts, &files, &(struct deploy_imports){ 0 });
 

@@ -238,7 +238,8 @@ static void build_takes_an_untracked_path_unnamed_only_with_a_directory_or_a_pat
         { "COPY x.jar /", "" },
         { "COPY . /src\nCOPY ./dist/ /www", "src/cache x.jar" },
         { "COPY --exclude=*.jar . /www", "dist src/cache" },
-        { "RUN --mount=target=/s true", "" },
+        { "RUN --mount=target=/s true", "dist src/cache x.jar" },
+        { "RUN --mount=source=x.jar,target=/s true", "" },
     };
     SW_CLEANUP(sw_free_ptr) char *dir = project_join(top, "p");
     SW_CLEANUP(strv_fini) struct strv paths = { 0 };
@@ -250,9 +251,13 @@ static void build_takes_an_untracked_path_unnamed_only_with_a_directory_or_a_pat
         json_auto_t *build = json_pack("{s:s,s:s+}", "context", dir, "dockerfile_inline",
                                        "FROM busybox\n", cases[i][0]);
         SW_CLEANUP(strv_fini) struct strv selected = { 0 };
+        SW_CLEANUP(strv_fini) struct strv unseen = { 0 };
         SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
-        build_context_select_unnamed(&(struct build_context){ build, "", dir }, &paths, &selected);
+        build_context_select_unnamed(&(struct build_context){ build, "", dir }, &paths, &selected,
+                                     &unseen);
+        assert_int_equal(strv_has(&unseen, paths.v[2]),
+                         !strstr(cases[i][0], "jar") && !strstr(cases[i][1], "jar"));
         for (size_t k = 0; k < selected.n; k++)
             sw_buf_printf(&text, "%s%s", k > 0 ? " " : "", selected.v[k] + strlen(dir) + 1);
         assert_string_equal(sw_buf_str(&text), cases[i][1]);
