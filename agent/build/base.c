@@ -240,6 +240,7 @@ static void from_stage(struct stage_work *w, const struct stage_work *parent)
     for (size_t i = 0; i < parent->args.n; i++)
         sw_strs_add(&w->args, parent->args.v[i]);
     memcpy(w->base, parent->base, sizeof(w->base));
+    memcpy(w->first, parent->first, sizeof(w->first));
     memcpy(w->key, parent->key, sizeof(w->key));
     cache_key_add(w->key, "FROM"); /* after FROM, ENTRYPOINT clears the inherited CMD */
     w->changed = parent->changed;
@@ -294,12 +295,16 @@ static int from_image(struct stage_work *w, const char *name, const struct platf
                       struct sw_err *err)
 {
     const bool newest = w->b->o.pull && strchr(name, '@') == NULL; /* a digest cannot move */
+    const struct image *img = nullptr;
     int r = build_find_image(w, name, platform, newest, w->base, err);
 
+    if (r == 0)
+        r = image_find(w->b->all->o.images, w->base, &img, err);
     if (r == 0)
         r = build_document(w->b->all, w->base, &w->image, err);
     if (r != 0)
         return r;
+    memcpy(w->first, img->manifest, sizeof(w->first));
     cache_key_begin(w->key, w->base);
     w->base_history = json_array_size(json_object_get(w->image, "history"));
     return add_default_path(w, err);

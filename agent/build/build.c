@@ -188,6 +188,8 @@ void build_done(struct build *b, const char *image)
     void *arg = b->arg;
 
     memcpy(id, image, sizeof(id));
+    if (events->base != nullptr)
+        events->base(arg, b->works[b->stages.target].first);
     build_cancel(b);
     events->done(arg, id, NULL, 0);
 }

@@ -210,6 +210,9 @@ struct build_events {
     /** source() - the build uses the image @name, whose manifest has this @digest. Both are NULL for
      * a download without a checksum. The callback may be NULL. */
     void (*source)(void *arg, const char *name, const char *digest);
+    /** base() - before a success: the manifest of the image that the result begins with; "" for scratch.
+     * The callback may be NULL. */
+    void (*base)(void *arg, const char *digest);
     void (*drained)(void *arg); /* build_context() may continue; NULL if it is never used */
     /** ask() - call build_answer(), now or later. If NULL, every request is answered with
      * "none". */

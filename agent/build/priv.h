@@ -73,9 +73,11 @@ struct stage_work {
      * Return: 0; BUILD_WAIT; BUILD_LATER; < 0. */
     int (*next)(struct stage_work *w, struct sw_err *err);
 
-    json_t *image;                    /* the configuration document; NULL before FROM */
-    char base[IMAGE_DIGEST_LEN + 1];  /* image with the current layers; "" if none */
-    char from[IMAGE_DIGEST_LEN + 1];  /* image that FROM resolved to; "" if none */
+    json_t *image;                   /* the configuration document; NULL before FROM */
+    char base[IMAGE_DIGEST_LEN + 1]; /* image with the current layers; "" if none */
+    char from[IMAGE_DIGEST_LEN + 1]; /* image that FROM resolved to; "" if none */
+    char first[IMAGE_DIGEST_LEN +
+               1]; /* manifest of the image below all its parent stages; "" if none */
     char key[BUILD_KEY_CHARS + 1];    /* cache key of all steps so far */
     char before[BUILD_KEY_CHARS + 1]; /* the key without the digest of this step's sources */
     bool changed;                     /* @image has changes that are not in @base */

@@ -14,13 +14,11 @@
 
 #define EXIT_CHANGES 2
 
-enum action { CREATE, CHANGE, RESTART, REMOVE, ACTIONS };
-
 struct diff {
     const struct deploy_plan *p;
     const struct deploy_preview *preview;
     struct deploy_images *images;
-    unsigned count[ACTIONS];
+    struct deploy_counts counts;
     json_t *cluster;   /* for compare_service() */
     json_t *renewed;   /* section -> the set of the secrets or configs that get new content */
     json_t *restarted; /* the set of the services whose tasks are replaced */
@@ -36,12 +34,26 @@ static const struct {
     { "config", "configs", "Configs", "Spec.TaskTemplate.ContainerSpec.Configs", "ConfigName" },
 };
 
-static void print_action(struct diff *x, enum action action, const char *kind, const char *name)
+void deploy_print_action(struct deploy_counts *counts, enum deploy_action action, const char *kind,
+                         const char *name)
 {
     static const char *const verbs[] = { "create", "change", "restart", "remove" };
 
-    printf("%-7s %s %s\n", verbs[action], kind, name);
-    x->count[action]++;
+    escape_print_line(stdout, "%-7s %s %s", verbs[action], kind, name);
+    counts->of[action]++;
+}
+
+bool deploy_print_totals(const struct deploy_counts *counts, bool is_preview, bool is_uncertain)
+{
+    const unsigned *n = counts->of;
+    const bool any = n[DEPLOY_CREATE] + n[DEPLOY_CHANGE] + n[DEPLOY_RESTART] + n[DEPLOY_REMOVE] > 0;
+
+    if (any && is_preview)
+        printf("%u to create, %u to change, %u to restart, %u to remove.\n", n[DEPLOY_CREATE],
+               n[DEPLOY_CHANGE], n[DEPLOY_RESTART], n[DEPLOY_REMOVE]);
+    else if (!any)
+        printf("No %schanges.\n", is_uncertain ? "other " : "");
+    return any;
 }
 
 void deploy_take_file_changes(json_t *changes, struct strv *targets)
@@ -62,7 +74,7 @@ void deploy_take_file_changes(json_t *changes, struct strv *targets)
     }
 }
 
-static void print_changes(json_t *changes)
+void deploy_print_changes(json_t *changes)
 {
     SW_CLEANUP(strv_fini) struct strv targets = { 0 };
     const json_t *change;
@@ -128,7 +140,7 @@ static int diff_file(struct diff *x, size_t kind, const json_t *spec, struct sw_
         js_is(planned, "Action", "new-content") ? STACK_CONTENT_CHANGED : STACK_CONTENT_SAME;
 
     if (stored == NULL) {
-        print_action(x, CREATE, files[kind].kind, name);
+        deploy_print_action(&x->counts, DEPLOY_CREATE, files[kind].kind, name);
         if (stack_is_generated(spec))
             print_generated(spec, NULL, true);
         return 0;
@@ -145,8 +157,8 @@ static int diff_file(struct diff *x, size_t kind, const json_t *spec, struct sw_
     json_object_set(after, "Labels", js_get(spec, "Labels"));
     changes = spec_diff(before, after);
     if (content == STACK_CONTENT_CHANGED || json_array_size(changes) > 0)
-        print_action(x, CHANGE, files[kind].kind, name);
-    print_changes(changes);
+        deploy_print_action(&x->counts, DEPLOY_CHANGE, files[kind].kind, name);
+    deploy_print_changes(changes);
     if (stack_is_generated(spec) && !x->is_applied)
         print_generated(spec, stored, json_array_size(changes) > 0);
     if (content == STACK_CONTENT_CHANGED) {
@@ -239,7 +251,7 @@ static int diff_service(struct diff *x, const json_t *spec, struct sw_err *err)
     bool changed, replaced;
 
     if (old == NULL) {
-        print_action(x, CREATE, "service", name);
+        deploy_print_action(&x->counts, DEPLOY_CREATE, "service", name);
         print_warnings(x, planned);
         return 0;
     }
@@ -252,16 +264,16 @@ static int diff_service(struct diff *x, const json_t *spec, struct sw_err *err)
     if (replaced)
         json_object_set_new(x->restarted, name, json_true());
     if (!stopped && (reason != NULL || replaced || (changed && js_bool(planned, "EvictsTasks"))))
-        print_action(x, RESTART, "service", name);
+        deploy_print_action(&x->counts, DEPLOY_RESTART, "service", name);
     else if (changed)
-        print_action(x, CHANGE, "service", name);
+        deploy_print_action(&x->counts, DEPLOY_CHANGE, "service", name);
     else if (!x->is_applied && !stopped && p->cluster->is_swarmd && p->command->mode->is_project &&
              source_has_step(p->source, name))
         printf("run     service %s\n        others wait for it, so it runs in every deploy\n",
                name);
     else if (!x->is_applied && js_len(planned, "Warnings") > 0)
         printf("keep    service %s\n", name);
-    print_changes(changes);
+    deploy_print_changes(changes);
     print_warnings(x, planned);
     if (stopped)
         return 0;
@@ -311,9 +323,9 @@ static void diff_other_services(struct diff *x)
         if (source_has_service(x->p->source, name))
             continue;
         if (in_stack && plan_prunes(x->p, name)) {
-            print_action(x, REMOVE, "service", name);
+            deploy_print_action(&x->counts, DEPLOY_REMOVE, "service", name);
         } else if (file != NULL) {
-            print_action(x, RESTART, "service", name);
+            deploy_print_action(&x->counts, DEPLOY_RESTART, "service", name);
             printf("        it gets the new content of %s\n", file);
         } else if (in_stack &&
                    (!x->is_applied || !x->p->cluster->uses_leader || changes_profiles(x->p))) {
@@ -332,7 +344,7 @@ static void diff_conversions(struct diff *x)
 
     json_object_foreach(preview_kind(x->preview, "conversion"), name, each)
     {
-        print_action(x, CHANGE, "volume", name);
+        deploy_print_action(&x->counts, DEPLOY_CHANGE, "volume", name);
         printf("        it becomes %s\n", js_str(each, "Action"));
         json_array_foreach(js_get(each, "Stops"), i, service)
             printf("        service %s stops while the files are copied\n", js_text(service));
@@ -365,7 +377,7 @@ static int diff_objects(struct diff *x, struct sw_err *err)
     json_array_foreach(p->networks, i, each)
     {
         if (json_object_get(p->cluster->networks, js_str(each, "Name")) == NULL)
-            print_action(x, CREATE, "network", js_str(each, "Name"));
+            deploy_print_action(&x->counts, DEPLOY_CREATE, "network", js_str(each, "Name"));
     }
     for (size_t kind = 0; kind < 2; kind++) {
         json_array_foreach(source_files(p->source, files[kind].section), i, each)
@@ -398,14 +410,10 @@ int deploy_print_diff(const struct deploy_plan *p, const struct deploy_preview *
                       .restarted = restarted,
                       .is_applied = !p->command->is_preview };
     int r = diff_objects(&x, err);
-    bool any = x.count[CREATE] + x.count[CHANGE] + x.count[RESTART] + x.count[REMOVE] > 0;
+    bool any;
 
     if (r < 0)
         return r;
-    if (any && !x.is_applied)
-        printf("%u to create, %u to change, %u to restart, %u to remove.\n", x.count[CREATE],
-               x.count[CHANGE], x.count[RESTART], x.count[REMOVE]);
-    else if (!any)
-        printf("No %schanges.\n", x.uncertain ? "other " : "");
+    any = deploy_print_totals(&x.counts, !x.is_applied, x.uncertain);
     return (any || x.uncertain) && args_bool(p->command->args, "exit-code") ? EXIT_CHANGES : 0;
 }

@@ -167,6 +167,54 @@ def test_deploy_replaces_an_image_that_was_set_by_hand(lab, tmp_path):
     assert lab.service("hand_web")["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"].startswith("busybox:1")
 
 
+def test_rollback_prints_what_a_deploy_prints(lab, tmp_path):
+    def release(n, *options):
+        write(tmp_path, {"page": f"page {n}", "key": f"key {n}", **compose(
+            top={"secrets": {"key": {"file": "key"}}}, reader=service(secrets=["key"]), same=service(),
+            web=service(volumes=["./page:/page:ro"], environment={"DB_PASSWORD": f"word{n}"}, ports=["8472:80"]))})
+        return swarm(lab, "deploy", *options, "diff", cwd=tmp_path).stdout.splitlines()[1:]
+
+    release(1)
+    release(2)
+    expected = [line for line in release(1, "--dry-run") if not line.startswith("./page")]  # what it would send
+    assert "        Env[DB_PASSWORD] changed" in expected
+    assert swarm(lab, "rollback", "--dry-run", "diff").stdout.splitlines()[1:] == expected
+    said = swarm(lab, "rollback", "diff").output
+    assert said.splitlines() == ["Stack diff returns to revision 1", *expected[:-1], "Stack diff runs revision 3."]
+    swarm(lab, "stack", "rm", "diff")
+
+
+def test_rollback_leaves_a_newer_image_from_outside_on_its_data(lab, tmp_path):
+    def release(n):
+        def writer(name, **keys):
+            script = f"echo {n} >/data/format; exec sleep 100000"
+            return service(["sh", "-c", script], build={"dockerfile": name}, image=f"{name}:held",
+                           volumes=[f"{name}:/data"], **keys)
+
+        write(tmp_path / "base", {"Dockerfile": f"FROM busybox:1\nENV BASE={n}\n"})
+        swarm(lab, "build", "-q", "-t", f"base:{n}", tmp_path / "base")
+        write(tmp_path / "site", {
+            "db": f"FROM base:{n} AS base\nFROM base\nENV N={n}\n",
+            "app": f"FROM base:{n} AS tools\nFROM busybox:1\nCOPY --from=tools /bin/busybox /tool\nENV N={n}\n",
+            "conf": f"conf {n}", **compose(
+                top={"volumes": {"db": {}, "app": {}}, "configs": {"conf": {"file": "conf"}}},
+                db=writer("db", configs=["conf"]), app=writer("app"))})
+        swarm(lab, "deploy", "held", cwd=tmp_path / "site")
+
+    release(1)
+    release(2)
+    db = task_of(lab, "held_db")
+    said = swarm(lab, "rollback", "held", status=1)
+    assert "keep    service held_db\n" in said.stdout and "Service held_db was not taken back" in said.stderr
+    wait_content(lab, "held_app", "/data/format", "1\n")
+    assert task_of(lab, "held_db") == db
+    assert f"run: {program(lab)} rollback --to 1 --downgrade held_db held\n" in said.stderr
+    assert "has no service db" in swarm(lab, "rollback", "--to", 1, "--downgrade", "db", "held", status=1).stderr
+    swarm(lab, "rollback", "--to", 1, "--downgrade", "held_db", "held")
+    wait_content(lab, "held_db", "/conf", "conf 1")
+    swarm(lab, "stack", "rm", "held")
+
+
 def test_failure_of_the_last_good_revision_advises_no_rollback(lab, tmp_path):
     for n in 1, 2:
         write(tmp_path, compose(web=service(deploy={"replicas": 0}, environment={"N": n})))

@@ -113,6 +113,13 @@ static void on_source(void *arg, const char *name, const char *digest)
         (void)json_object_set_new(json_object_get(s->report, "Sources"), name, json_string(digest));
 }
 
+static void on_base(void *arg, const char *digest)
+{
+    const struct solve *s = arg;
+
+    (void)json_object_set_new(s->report, "Base", json_string(digest));
+}
+
 /* Return: a text for free(); NULL if the result is not an image. */
 static char *make_report(const struct solve *s)
 {
@@ -294,6 +301,7 @@ static void begin_build(struct solve *s)
                                                 .output = on_printed,
                                                 .warning = on_warning,
                                                 .source = on_source,
+                                                .base = on_base,
                                                 .drained = on_drained,
                                                 .ask = solve_ask,
                                                 .done = on_done };

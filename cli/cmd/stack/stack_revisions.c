@@ -5,9 +5,7 @@
 #include "cli/cmd/stack/short_names.h"
 #include "cli/cmd/stack/stack.h"
 #include "cli/cmd/verdict/verdict.h"
-#include "cli/deploy/read/stack_file.h"
-#include "cli/deploy/watch/watch.h"
-#include "cli/render/escape.h"
+#include "cli/deploy/rollback.h"
 #include "common/base/macro.h"
 
 #define COMMIT_DIGITS 12
@@ -80,6 +78,8 @@ int stack_run_history(struct cli *cli, const struct args *args, struct sw_err *e
 
 const struct option stack_rollback_options[] = {
     OPTION_BOOL("detach", 'd', "Do not wait for the result"),
+    { "downgrade", 0, OPT_LIST, "service",
+      "Take this service back although a newer image has written its data", NULL, NULL, false },
     OPTION_BOOL("dry-run", 0, "Only show what would change"),
     OPTION_BOOL("quiet", 'q', "Suppress progress output"),
     { "to", 0, OPT_UINT, NULL, "Return to this revision of \"stack history\"", NULL, NULL, false },
@@ -87,64 +87,14 @@ const struct option stack_rollback_options[] = {
     OPTION_END,
 };
 
-static void print_plan(const char *stack, const json_t *plan, bool is_dry)
-{
-    const json_t *object, *warning;
-    size_t i, k;
-
-    escape_print_line(stdout, "Stack %s %s to revision %lld", stack,
-                      is_dry ? "would return" : "returns", (long long)js_int(plan, "Restores"));
-    json_array_foreach(js_get(plan, "Objects"), i, object)
-    {
-        const bool changes =
-            js_is(object, "Action", "update") || js_is(object, "Action", "new-content");
-
-        if (!js_is(object, "Action", "keep"))
-            escape_print_line(stdout, "%-7s %s %s", changes ? "change" : js_str(object, "Action"),
-                              js_str(object, "Kind"), js_str(object, "Name"));
-        fflush(stdout);
-        json_array_foreach(js_get(object, "Warnings"), k, warning)
-            compose_warn(&stack_world, "%s %s: %s", js_str(object, "Kind"), js_str(object, "Name"),
-                         js_text(warning));
-    }
-    fflush(stdout);
-}
-
 static int roll_back(struct cli *cli, const struct args *args, const char *stack,
                      struct sw_err *err)
 {
-    const bool is_dry = args_bool(args, "dry-run");
-    json_auto_t *body = json_pack("{s:I}", "Patience", (json_int_t)stack_patience_ns(args));
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    json_auto_t *plan = NULL;
     json_auto_t *record = NULL;
-    const json_t *each;
-    size_t i;
 
-    if (args_set(args, "to"))
-        js_set_int(body, "To", (int64_t)args_uint(args, "to"));
-    url_path(&url, "/stacks/", stack, is_dry ? "/rollback?dry-run=1" : "/rollback");
     if (cmd_get(cli, "/stacks/", stack, &record, err) < 0)
         return explain_not_found(stack, err);
-    js_set_int(body, "Base",
-               js_int(record, "Serial")); /* so that a repeated request goes back only once */
-    if (stack_send(cli, "POST", sw_buf_str(&url), body, &plan, err) < 0)
-        return err->code;
-    json_array_foreach(js_get(plan, "Refusals"), i, each) escape_printf(
-        stderr, "%s %s: %s\n", js_str(each, "Kind"), js_str(each, "Name"), js_str(each, "Message"));
-    if (js_len(plan, "Refusals") > 0)
-        return 1;
-    print_plan(stack, plan, is_dry);
-    if (is_dry)
-        return 0;
-    return stack_watch(cli, &(struct stack_watch){ .stack = stack,
-                                                   .plan = plan,
-                                                   .request = STACK_ROLLBACK,
-                                                   .waits = args_set(args, "wait")
-                                                                ? args_bool(args, "wait")
-                                                                : !args_bool(args, "detach"),
-                                                   .is_quiet = args_bool(args, "quiet"),
-                                                   .timeout_ns = verdict_timeout_ns(args) });
+    return deploy_roll_back(cli, args, stack, record, err);
 }
 
 int stack_run_rollback(struct cli *cli, const struct args *args, struct sw_err *err)

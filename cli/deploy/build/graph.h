@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * graph.h - the distinct builds of a stack, and which of them need the image of which.
  *
- * An *image* is {"Digest", "Platform", "Sources"}, as in the report of swarmd (agent/build/buildkit/README.md). Here it
+ * An *image* is {"Digest", "Platform", "Sources", "Base"}, as in the report of swarmd (agent/build/buildkit/README.md). Here it
  * may also have "Record", the value of the label SW_LABEL_BUILD. */
 #ifndef SWARM_CLI_DEPLOY_BUILD_GRAPH_H
 #define SWARM_CLI_DEPLOY_BUILD_GRAPH_H
@@ -60,8 +60,8 @@ struct build_node *build_graph_find_main(const struct build_graph *g, const char
                               struct sw_err *err);
 /** build_reuse_prefetch() - announce the first request of build_reuse(), and begin to read the files for it. */
 void build_reuse_prefetch(const struct deploy_cluster *cluster, struct build_graph *g);
-/** build_record() - set "Record" in the @report of swarmd, unless the build had inputs that the key of @n does
- * not cover. @sent: of its solve_request. */
+/** build_record() - set "Record" in the @report of swarmd. It has no key if the build had inputs that the key of @n
+ * does not cover. @sent: of its solve_request. */
 void build_record(const struct build_graph *g, const struct build_node *n, json_t *sent,
                   json_t *report);
 

@@ -3,9 +3,10 @@
  *
  * A built service has the label SW_LABEL_BUILD, which clusters store:
  *
- *   {"Key": digest of the settings and files, "Digest": of the image, "Sources": {tag: digest}}
+ *   {"Key": digest of the settings and files, "Digest": of the image, "Sources": {tag: digest},
+ *    "Base": digest of the image from outside the project that it begins with, or ""}
  *
- * ../README.md has the conditions under which it is written and used. */
+ * ../README.md has the conditions under which it has a key, and is used. 2.0 wrote no "Base". */
 #include <stdlib.h>
 #include <string.h>
 
@@ -90,6 +91,32 @@ static void set_key(struct build_node *n)
     n->key = digest_hex(sw_buf_str(&text));
 }
 
+static bool key_covers_build(const struct build_node *n, json_t *sent, const json_t *report)
+{
+    const char *name;
+    json_t *each;
+
+    json_object_foreach(sent, name, each)
+    {
+        /* A file has changed since, or an ONBUILD trigger reads others. */
+        if (!js_array_has(n->files, name))
+            return false;
+    }
+    return n->key != nullptr && !js_bool(report, "Downloads");
+}
+
+/* An image that is built on another of the project has the base of that one. */
+static void resolve_base(const struct build_graph *g, json_t *report)
+{
+    for (const struct build_node *other = g->v; other < g->v + g->n; other++) {
+        if (other->image != report && js_get(other->image, "Base") != nullptr &&
+            js_is(other->image, "Digest", js_str(report, "Base"))) {
+            json_object_set(report, "Base", js_get(other->image, "Base"));
+            return;
+        }
+    }
+}
+
 void build_record(const struct build_graph *g, const struct build_node *n, json_t *sent,
                   json_t *report)
 {
@@ -98,16 +125,10 @@ void build_record(const struct build_graph *g, const struct build_node *n, json_
     const char *name;
     json_t *each;
 
-    if (n->key == NULL || js_bool(report, "Downloads"))
-        return;
-    json_object_foreach(sent, name, each)
-    {
-        if (!js_array_has(n->files,
-                          name)) /* a file has changed since, or an ONBUILD trigger reads others */
-            return;
-    }
-    record =
-        json_pack("{s:s, s:s, s:{}}", "Key", n->key, "Digest", js_str(report, "Digest"), "Sources");
+    resolve_base(g, report);
+    record = json_pack("{s:s*, s:s, s:{}, s:O*}", "Key",
+                       key_covers_build(n, sent, report) ? n->key : nullptr, "Digest",
+                       js_str(report, "Digest"), "Sources", "Base", js_get(report, "Base"));
     json_object_foreach(js_get(report, "Sources"), name, each)
     {
         SW_CLEANUP(sw_free_ptr) char *unpinned = imageref_undigested(name);

@@ -16,5 +16,9 @@ void control_list_invalid(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__S
  * are not checked, because the same deploy may change them first. */
 void control_service_prepare(struct control *c, const struct view_service *s,
                              Swarm__V1__ServiceSpec *spec, struct sw_strs *out);
+/** control_service_prepare_restored() - likewise for @spec from a revision of a stack, which has its defaults and is
+ * not validated again. */
+void control_service_prepare_restored(struct control *c, const struct view_service *s,
+                                      Swarm__V1__ServiceSpec *spec, struct sw_strs *out);
 
 #endif

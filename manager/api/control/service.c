@@ -18,6 +18,7 @@
 #include "manager/api/control/put.h"
 #include "manager/api/control/refusals.h"
 #include "manager/api/control/replicated/mounts.h"
+#include "manager/api/control/replicated/volume.h"
 #include "manager/api/control/rollback.h"
 #include "manager/api/control/rotate.h"
 #include "manager/api/control/submit.h"
@@ -659,19 +660,13 @@ static void inherit(const Swarm__V1__ServiceSpec *was, Swarm__V1__ServiceSpec *s
     keep_auth(was, spec);
 }
 
-void control_service_prepare(struct control *c, const struct view_service *s,
-                             Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
+/* The reasons against @spec that depend on the rest of the cluster. */
+static void list_conflicts(struct control *c, const struct view_service *s,
+                           Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
 {
     const Swarm__V1__ServiceSpec *was = s != NULL ? s->s->spec : NULL;
-    const bool is_deploy = host_ip_is_deploy(spec);
     struct sw_err why;
 
-    if (was != NULL)
-        inherit(was, spec);
-    if (host_ip_resolve(spec, was, &why) < 0 ||
-        host_ip_decide(c->view, spec, was, is_deploy, &why) < 0)
-        sw_strs_add(out, why.msg);
-    control_list_invalid(spec, was, out);
     host_options_resolve(spec);
     replicated_mounts_resolve(c->view, spec, was, NULL);
     route_labels_resolve(c->view, spec, was);
@@ -690,6 +685,33 @@ void control_service_prepare(struct control *c, const struct view_service *s,
     port_index_update(&c->ports, c->view);
     if (check_own_ports(c, spec->endpoint, s != NULL ? s->o->key : 0, &why) < 0)
         sw_strs_add(out, why.msg);
+}
+
+void control_service_prepare(struct control *c, const struct view_service *s,
+                             Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
+{
+    const Swarm__V1__ServiceSpec *was = s != NULL ? s->s->spec : NULL;
+    const bool is_deploy = host_ip_is_deploy(spec);
+    struct sw_err why;
+
+    if (was != NULL)
+        inherit(was, spec);
+    if (host_ip_resolve(spec, was, &why) < 0 ||
+        host_ip_decide(c->view, spec, was, is_deploy, &why) < 0)
+        sw_strs_add(out, why.msg);
+    control_list_invalid(spec, was, out);
+    list_conflicts(c, s, spec, out);
+}
+
+void control_service_prepare_restored(struct control *c, const struct view_service *s,
+                                      Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
+{
+    if (s != nullptr) {
+        closed_ports_roll_back(spec, s->s->spec);
+        control_replicated_keep_drivers(spec, s->s->spec);
+    }
+    control_service_bind(c->view, spec);
+    list_conflicts(c, s, spec, out);
 }
 
 static int complete_rollback(struct control *c, const struct view_service *vs,

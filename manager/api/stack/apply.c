@@ -8,7 +8,6 @@
 #include "common/rules/service/placement.h"
 #include "manager/api/stack/draft.h"
 #include "manager/api/stack/steps.h"
-#include "manager/view/cron_job.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "proto/pb.h"
@@ -106,8 +105,8 @@ static int write_service(struct batch *b, uint64_t key, bool is_kept, struct sw_
     const Swarm__V1__StackMember *member = member_named(x->view, name);
     const struct view_service *s = view_service_by_name(x->view, name);
     const bool restores = a->is_withdrawn || a->kind == STACK_KIND(ROLLBACK);
-    struct cron_job job;
-    const bool runs_once = item->is_step || (mode_is_job(spec) && !cron_job_read(spec, &job));
+    const bool runs_once =
+        stack_runs_once(item, restores ? stack_revision(x->stack, x->stack->target) : nullptr);
     struct control_put p = { .by = { a->author, sw_buf_str(&b->kept) },
                              .mode = restores  ? CONTROL_PUT_RESTORE
                                      : is_kept ? CONTROL_PUT_KEEP

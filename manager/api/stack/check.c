@@ -14,6 +14,7 @@
 #include "manager/api/stack/steps.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/predicates.h"
+#include "manager/view/revision.h"
 #include "manager/view/spec_history.h"
 #include "proto/pb.h"
 
@@ -66,6 +67,18 @@ static int check_network(struct stack_request *r, size_t at, struct sw_err *why)
     return outcome;
 }
 
+static void plan_file(struct stack_request *r, const struct control_file *f, int outcome)
+{
+    json_t *entry = plan_entry(r, f->kind, stack_file_name(f), actions[outcome]);
+    const struct view_object *o = view_by_name(r->a->view, f->kind, stack_file_name(f));
+
+    (void)json_array_append_new(r->objects, entry);
+    if (outcome != CONTROL_NEW_CONTENT || r->kind != STACK_KIND(ROLLBACK))
+        return;
+    (void)json_object_set_new(entry, "Revision", json_integer((json_int_t)revision_held(o) + 1));
+    sw_map_set(&r->renewed, o->key, r);
+}
+
 void stack_check_objects(struct stack_request *r)
 {
     const struct stack_draft *d = &r->draft;
@@ -94,8 +107,7 @@ void stack_check_objects(struct stack_request *r)
         if (outcome < 0)
             stack_refuse(r, f.kind, stack_file_name(&f), why.msg);
         else
-            (void)json_array_append_new(
-                r->objects, plan_entry(r, f.kind, stack_file_name(&f), actions[outcome]));
+            plan_file(r, &f, outcome);
     }
 }
 
@@ -158,15 +170,17 @@ static int check_existing(const struct stack_request *r, const Swarm__V1__Servic
 static json_t *find_warnings(struct stack_request *r, const struct view_service *s,
                              const Swarm__V1__ServiceSpec *spec, const struct sw_strs *ignored)
 {
-    const struct api_service_request request = { .service = s,
-                                                 .spec = spec,
-                                                 .ignored = ignored,
-                                                 .dropped = sw_buf_str(&r->dropped),
-                                                 .prunes = r->prunes,
-                                                 .secrets_change = r->secrets_change,
-                                                 .omits_reported = json_is_true(
-                                                     json_object_get(r->body, "Project")),
-                                                 .files = r->files_by_name };
+    const struct api_service_request request = {
+        .service = s,
+        .spec = spec,
+        .ignored = ignored,
+        .dropped = sw_buf_str(&r->dropped),
+        .prunes = r->prunes,
+        .secrets_change = r->secrets_change,
+        .omits_reported =
+            r->kind == STACK_KIND(ROLLBACK) || json_is_true(json_object_get(r->body, "Project")),
+        .files = r->files_by_name
+    };
 
     if (r->is_dry_run)
         return api_service_consequences(
@@ -206,6 +220,39 @@ static bool rollback_changes(const struct stack_request *r, const struct view_se
     control_service_unbind(r->a->view, now);
     return stack_fingerprint(now, item->keeps_replicas) !=
            stack_fingerprint(item->spec, item->keeps_replicas);
+}
+
+static bool uses_renewed_file(const struct stack_request *r, const struct view_service *s)
+{
+    for (size_t i = 0; i < revision_refs(s->s->spec->task); i++) {
+        if (sw_map_get(&r->renewed, revision_ref_at(s->s->spec->task, i).key) != nullptr)
+            return true;
+    }
+    return false;
+}
+
+/* The item has its defaults and was valid when it was stored, so only the cluster can have changed. */
+static void prepare_restored(struct subject *subject, const struct view_service *s,
+                             const Swarm__V1__StackService *item, json_t *entry)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs reasons = { 0 };
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = nullptr;
+    struct stack_request *r = subject->r;
+
+    if (s != nullptr && !rollback_changes(r, s, item) && !uses_renewed_file(r, s)) {
+        stack_rollback_describe(r, s, item, nullptr, entry);
+        return;
+    }
+    spec = pb_clone(item->spec);
+    if (s != nullptr && item->keeps_replicas && mode_is_replicated(spec) &&
+        mode_is_replicated(s->s->spec))
+        spec->replicated->replicas = s->s->spec->replicated->replicas;
+    control_service_prepare_restored(r->a->control, s, spec, &reasons);
+    for (size_t i = 0; i < reasons.n; i++)
+        refuse(subject, VIEW_SERVICE, nullptr, reasons.v[i]);
+    (void)json_object_update_new(entry, find_warnings(r, s, spec, &(struct sw_strs){ 0 }));
+    stack_rollback_check_image(r, s, item);
+    stack_rollback_describe(r, s, item, spec, entry);
 }
 
 static size_t packed_bytes(const ProtobufCMessage *message)
@@ -259,6 +306,8 @@ void stack_check_service(struct stack_request *r, Swarm__V1__StackService *item,
     (void)json_array_append_new(r->objects, entry);
     if (is_deploy)
         prepare(&subject, s, item, warnings, entry);
+    else
+        prepare_restored(&subject, s, item, entry);
     if (s != NULL && check_existing(r, s->s, item->spec, &why) < 0)
         refuse(&subject, VIEW_SERVICE, NULL, why.msg);
     control_service_check_references(r->a->view, item->spec,
@@ -357,17 +406,19 @@ static void plan_import(struct stack_request *r, const struct data_import *im)
 
 static void check_data(struct stack_request *r)
 {
-    const json_t *names = r->is_dry_run ? json_object_get(r->body, "Imports") : NULL;
+    const bool is_deploy = r->kind == STACK_KIND(DEPLOY);
+    const json_t *names = is_deploy && r->is_dry_run ? json_object_get(r->body, "Imports") : NULL;
     struct data_import imports[STACK_IMPORTS_MAX] = { 0 };
     size_t n_imports = 0;
-    const size_t n = r->draft.services.n;
+    /* A rollback restores the kept services too. */
+    const size_t n = r->draft.services.n + (is_deploy ? 0 : r->draft.kept.n);
     SW_CLEANUP(sw_free_ptr) Swarm__V1__ServiceSpec **specs = sw_calloc(n + 1, sizeof(void *));
     SW_CLEANUP(sw_free_ptr) struct sw_strs *reasons = sw_calloc(n + 1, sizeof(*reasons));
     SW_CLEANUP(sw_map_fini) struct sw_map without_drbd = { 0 };
 
     stack_replicate_find_unsupported(r, &without_drbd);
     for (size_t i = 0; i < n; i++)
-        specs[i] = r->draft.services.v[i]->service->spec;
+        specs[i] = stack_draft_service_at(&r->draft, i)->service->spec;
     for (size_t i = 0; i < json_array_size(names); i++) {
         imports[n_imports].volume = json_string_value(json_array_get(names, i));
         n_imports += imports[n_imports].volume != NULL;
@@ -378,7 +429,7 @@ static void check_data(struct stack_request *r)
                                        .dropped = sw_buf_str(&r->dropped),
                                        .prunes = r->prunes,
                                        .scope = DATA_DEPLOY_WHOLE,
-                                       .copy = stack_copy_begin(r),
+                                       .copy = is_deploy ? stack_copy_begin(r) : nullptr,
                                        .without_drbd = &without_drbd,
                                        .scheduler = r->a->o.scheduler != NULL
                                                         ? r->a->o.scheduler(r->a->o.arg)
@@ -401,11 +452,12 @@ static void check_data(struct stack_request *r)
 void stack_check_together(struct stack_request *r)
 {
     check_ports(r);
-    if (r->kind == STACK_KIND(DEPLOY)) {
+    if (r->kind != STACK_KIND(REMOVAL)) {
         check_cycles(r);
         check_data(r);
-        stack_replicate_check(r);
     }
+    if (r->kind == STACK_KIND(DEPLOY))
+        stack_replicate_check(r);
     for (size_t i = 0; r->kind == STACK_KIND(DEPLOY) && i < r->draft.kept.n; i++)
         (void)json_array_append_new(
             r->objects, plan_entry(r, VIEW_SERVICE,

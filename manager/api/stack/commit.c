@@ -29,10 +29,16 @@ static Swarm__V1__StackRevision *add_revision(Swarm__V1__Stack *s, uint64_t mani
 
 static void drop_old_revisions(Swarm__V1__Stack *s)
 {
+    const Swarm__V1__StackRevision *target = stack_revision(s, s->target);
+    const uint64_t fingerprint = target != nullptr ? target->fingerprint : 0;
     size_t n = 0;
 
     for (size_t i = 0; i < s->n_revisions; i++) {
-        if (i + STACK_REVISIONS_MAX >= s->n_revisions || s->revisions[i]->number == s->good)
+        const uint64_t number = s->revisions[i]->number;
+
+        /* A rollback that leaves a service as it is names a command with the restored revision. */
+        if (i + STACK_REVISIONS_MAX >= s->n_revisions || number == s->good ||
+            (number == s->attempt->restores && s->revisions[i]->fingerprint != fingerprint))
             s->revisions[n++] = s->revisions[i];
         else
             pb_free(s->revisions[i]);
@@ -78,6 +84,15 @@ static void advance_commit(Swarm__V1__StackRevision *revision, const char *commi
         pb_set_string(&revision->commit, commit);
 }
 
+/* @from may be NULL. */
+static void take_completed(Swarm__V1__StackRevision *to, const Swarm__V1__StackRevision *from)
+{
+    for (size_t i = 0; from != nullptr && i < from->n_completed; i++) {
+        if (!stack_has_completed(to, from->completed[i]))
+            pb_add(&to->n_completed, &to->completed, sw_strdup(from->completed[i]));
+    }
+}
+
 static void record_requested(struct stack_request *r, struct stack_writer *w, Swarm__V1__Stack *s,
                              uint64_t fingerprint)
 {
@@ -95,6 +110,8 @@ static void record_requested(struct stack_request *r, struct stack_writer *w, Sw
     } else if (r->kind == STACK_KIND(DEPLOY)) {
         advance_commit(revision, sw_json_text(r->body, "Commit"));
     }
+    if (r->restores != 0)
+        take_completed(revision, stack_revision(s, r->restores));
     revision->manifest = manifest;
     if (revision->number != s->good) {
         revision->result = STACK_RESULT(PENDING);
@@ -138,6 +155,7 @@ static Swarm__V1__StackAttempt *new_attempt(const struct stack_request *r,
     a->phase = r->kind == STACK_KIND(REMOVAL) ? STACK_PHASE(REMOVING) : STACK_PHASE(APPLYING);
     a->revision = s->target;
     a->base_serial = s->serial;
+    a->restores = r->restores;
     a->began_ns = (uint64_t)sw_now_ns();
     a->is_project = r->kind == STACK_KIND(DEPLOY) && docker_json_bool(r->body, "Project", false);
     a->patience_ns = patience_ns > 0 ? SW_MIN(patience_ns, INT64_MAX / 4) : PATIENCE_NS;
@@ -180,6 +198,7 @@ int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err)
         s->target = s->good = 0;
     } else {
         record_found(r, &w, s);
+        stack_note_completed(v, r->name, s);
         record_requested(r, &w, s, fingerprint);
     }
     if (w.is_cut)

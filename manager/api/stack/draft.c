@@ -90,6 +90,11 @@ const char *stack_file_name(const struct control_file *f)
                                   : ((const Swarm__V1__ConfigSpec *)f->spec)->annotations->name;
 }
 
+Swarm__V1__StackItem *stack_draft_service_at(const struct stack_draft *d, size_t i)
+{
+    return i < d->services.n ? d->services.v[i] : d->kept.v[i - d->services.n];
+}
+
 /* ---- from a stored revision ------------------------------------------------------------------ */
 
 static bool load(struct stack_items *to, const struct view *v, const uint64_t *keys, size_t n)
@@ -121,7 +126,7 @@ int stack_draft_load(struct stack_draft *d, const struct view *v, const Swarm__V
 
 /* ---- from what runs -------------------------------------------------------------------------- */
 
-static Swarm__V1__StackService *describe_service(const struct view *v, const struct view_service *s)
+Swarm__V1__StackService *stack_draft_describe(const struct view *v, const struct view_service *s)
 {
     const Swarm__V1__StackService *given = stack_member_item(v, s->s);
     Swarm__V1__StackService *item =
@@ -138,7 +143,7 @@ static Swarm__V1__StackService *describe_service(const struct view *v, const str
 
 void stack_draft_keep(struct stack_draft *d, const struct view *v, const struct view_service *s)
 {
-    stack_draft_add_service(&d->kept, describe_service(v, s));
+    stack_draft_add_service(&d->kept, stack_draft_describe(v, s));
 }
 
 static bool has_content(const struct view *v, const struct control_file *f)
@@ -200,6 +205,55 @@ static void describe_object(struct stack_draft *d, const struct view_object *o, 
         stack_draft_add_file(d, o->kind, pb_clone(((const Swarm__V1__Config *)o->msg)->spec));
 }
 
+static void keep_network(struct stack_draft *d, const struct view_object *o, const char *stack,
+                         struct sw_map *seen)
+{
+    for (size_t i = 0; o != nullptr && i < d->networks.n; i++) {
+        if (strcmp(d->networks.v[i]->network->annotations->name,
+                   view_annotations(o->kind, o->msg)->name) == 0)
+            return;
+    }
+    describe_object(d, o, stack, seen);
+}
+
+/* The present content takes the place of the draft's. */
+static void keep_file(struct stack_draft *d, const struct view *v, const struct view_object *o,
+                      const char *stack, struct sw_map *seen)
+{
+    const size_t n = d->files.n;
+    size_t at = 0;
+
+    for (; o != nullptr && at < n; at++) {
+        const struct control_file f = stack_file_of(d->files.v[at], d->contents.v[at]);
+
+        if (view_by_name(v, f.kind, stack_file_name(&f)) != o)
+            continue;
+        if (has_content(v, &f))
+            return;
+        break;
+    }
+    describe_object(d, o, stack, seen);
+    if (at == n || d->files.n == n)
+        return;
+    pb_free(d->files.v[at]);
+    pb_free(d->contents.v[at]);
+    d->files.v[at] = d->files.v[--d->files.n];
+    d->contents.v[at] = d->contents.v[--d->contents.n];
+}
+
+void stack_draft_keep_objects(struct stack_draft *d, const struct view *v,
+                              const struct view_service *s)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map seen = { 0 };
+    const char *stack = stack_name_of(s->s->spec->annotations);
+    const Swarm__V1__TaskSpec *t = s->s->spec->task;
+
+    for (size_t i = 0; i < t->n_networks; i++)
+        keep_network(d, view_object(v, t->networks[i]->network), stack, &seen);
+    for (size_t i = 0; i < revision_refs(t); i++)
+        keep_file(d, v, view_object(v, revision_ref_at(t, i).key), stack, &seen);
+}
+
 static void mark_steps(const struct stack_items *services)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map by_name = { 0 };
@@ -235,7 +289,7 @@ bool stack_draft_find(struct stack_draft *d, const struct view *v, const char *n
         const struct view_service *s = view_service(v, services.v[i]);
         const Swarm__V1__TaskSpec *t = s->s->spec->task;
 
-        stack_draft_add_service(&d->services, describe_service(v, s));
+        stack_draft_add_service(&d->services, stack_draft_describe(v, s));
         for (size_t k = 0; k < t->n_networks; k++)
             describe_object(d, view_object(v, t->networks[k]->network), name, &seen);
         for (size_t k = 0; k < revision_refs(t); k++)

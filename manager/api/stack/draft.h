@@ -30,6 +30,13 @@ void stack_draft_add_file(struct stack_draft *d, enum view_kind kind, void *spec
 /** stack_draft_load() - fill the empty @d with the stored manifest @m. Return: 0; SW_E_CORRUPT if an item is missing. */
 [[nodiscard]] int stack_draft_load(struct stack_draft *d, const struct view *v,
                                    const Swarm__V1__StackManifest *m, struct sw_err *err);
+/** stack_draft_service_at() - the number @i of the services of @d, followed by the kept ones. Borrowed. */
+Swarm__V1__StackItem *stack_draft_service_at(const struct stack_draft *d, size_t i);
+/** stack_draft_describe() - the item for the service @s as it is now, for pb_free(). */
+Swarm__V1__StackService *stack_draft_describe(const struct view *v, const struct view_service *s);
+/** stack_draft_keep_objects() - give @d the networks, secrets and configs that @s has from its stack, as they are now. */
+void stack_draft_keep_objects(struct stack_draft *d, const struct view *v,
+                              const struct view_service *s);
 /** stack_draft_keep() - append the service @s to d->kept, as it is now. */
 void stack_draft_keep(struct stack_draft *d, const struct view *v, const struct view_service *s);
 /** stack_draft_find() - fill the empty @d with what the stack @name runs now, if its target revision does not describe

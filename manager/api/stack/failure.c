@@ -2,11 +2,11 @@
  * failure.c - decide whether a revision that has failed is withdrawn. Data comes first. */
 #include <string.h>
 
+#include "manager/api/stack/downgrade.h"
 #include "manager/api/stack/steps.h"
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
-#include "manager/view/update/attempt.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/record.h"
 #include "manager/volume/shared_mount.h"
@@ -29,50 +29,6 @@ static bool is_current(const struct view_task *t)
 static bool has_started(const Swarm__V1__Task *t)
 {
     return !status_ended(t) && status_state(t) >= TASK(STARTING);
-}
-
-bool stack_service_works(const struct view_service *s, bool is_step)
-{
-    uint64_t n = 0;
-
-    if (s->s->skipped_version == s->s->spec_version ||
-        (!is_step && (s->s->stopped_ns != 0 || mode_is_job(s->s->spec))))
-        return true;
-    service_each_task(t, s)
-    {
-        const bool runs =
-            !is_step && task_is_live(t->t) && status_current_state(t->t) == TASK(RUNNING);
-
-        n += (runs || status_state(t->t) == TASK(COMPLETE)) &&
-             spec_is_current_but_placement(view_task_spec(t, NULL), s->s->spec);
-    }
-    return !update_attempt_has_failed(s->s) &&
-           (mode_is_replicated(s->s->spec) ? n >= mode_replicas(s->s->spec)
-                                           : n > 0 || s->n_tasks == 0);
-}
-
-void stack_note_completed_steps(const struct view *v, const Swarm__V1__StackManifest *from,
-                                const Swarm__V1__StackManifest *to, Swarm__V1__StackAttempt *a)
-{
-    for (size_t i = 0; i < from->n_services; i++) {
-        const Swarm__V1__StackService *item = stack_service(v, from->services[i]);
-        const struct view_service *s = item != NULL && item->is_step ? service_of(v, item) : NULL;
-        bool has_completed = false;
-
-        for (size_t k = 0; s != NULL && k < to->n_services; k++) {
-            if (to->services[k] == from->services[i])
-                s = NULL;
-        }
-        if (s == NULL || s->s->skipped_version == s->s->spec_version)
-            continue;
-        service_each_task(t, s)
-        {
-            has_completed |= status_state(t->t) == TASK(COMPLETE) && is_current(t);
-        }
-        if (has_completed)
-            pb_add(&a->n_completed_steps, &a->completed_steps,
-                   sw_strdup(item->spec->annotations->name));
-    }
 }
 
 /* ---- data ------------------------------------------------------------------------------------ */
@@ -173,6 +129,24 @@ static const struct view_service *find_busy(const struct stack_step *x, bool ste
     return NULL;
 }
 
+/* A revision between the last good one and this may have stayed, and run a newer image.
+ * Return: the first service whose data that may have converted; or NULL. */
+static const struct view_service *find_converted(const struct stack_step *x)
+{
+    const struct stack_return to = { x->view, x->stack, x->stack->good, .is_withdrawal = true };
+    const Swarm__V1__StackManifest *m = stack_manifest(x->view, x->stack, x->stack->good);
+
+    for (size_t i = 0; i < m->n_services + m->n_kept; i++) {
+        const Swarm__V1__StackService *old = stack_service_at(x->view, m, i);
+        const struct view_service *s = service_of(x->view, old);
+
+        if (s != nullptr && !stack_runs_once(old, stack_revision(x->stack, x->stack->good)) &&
+            stack_find_newer_writer(&to, old->spec->annotations->name, old->spec) != nullptr)
+            return s;
+    }
+    return nullptr;
+}
+
 /* A withdrawal would undo them. */
 static bool has_changes_by_hand(const Swarm__V1__Stack *s)
 {
@@ -219,6 +193,8 @@ static Swarm__V1__StackFailure__Hold find_hold(const struct stack_step *x,
     *by = find_busy(x, true);
     if (*by == NULL)
         *by = find_busy(x, false);
+    if (*by == nullptr)
+        *by = find_converted(x);
     return *by != NULL ? STACK_HOLD(DATA) : STACK_HOLD(NONE);
 }
 

@@ -18,6 +18,7 @@ void stack_request_init(struct stack_request *r)
     r->refusals = json_array();
     r->missing = json_array();
     r->objects = json_array();
+    r->held = json_object();
 }
 
 void stack_request_fini(struct stack_request *r)
@@ -27,6 +28,7 @@ void stack_request_fini(struct stack_request *r)
         sw_map_fini(&r->files_by_name[i]);
     }
     sw_free(r->files);
+    sw_map_fini(&r->renewed);
     stack_draft_fini(&r->draft);
     sw_buf_fini(&r->dropped);
     keys_fini(&r->removed);
@@ -36,6 +38,7 @@ void stack_request_fini(struct stack_request *r)
     json_decref(r->refusals);
     json_decref(r->missing);
     json_decref(r->objects);
+    json_decref(r->held);
 }
 
 void stack_refuse(struct stack_request *r, enum view_kind kind, const char *name, const char *text)
@@ -57,11 +60,14 @@ int stack_check_base(const struct stack_request *r, bool may_repeat, struct sw_e
         return 0;
     return sw_err_set(
         err, SW_E_CONFLICT,
-        "stack %s has been %s%s%.200s since this command began, so nothing was changed", r->name,
+        "stack %s has been %s%s%.200s since this command began, so nothing was changed\n"
+        "  To see that change: swarm stack history %s\n"
+        "  To go on from it, repeat this command",
+        r->name,
         s->attempt->kind == STACK_KIND(DEPLOY)     ? "deployed"
         : s->attempt->kind == STACK_KIND(ROLLBACK) ? "rolled back"
                                                    : "removed",
-        s->attempt->author[0] != '\0' ? " by " : "", s->attempt->author);
+        s->attempt->author[0] != '\0' ? " by " : "", s->attempt->author, r->name);
 }
 
 /* ---- a deploy -------------------------------------------------------------------------------- */
@@ -219,69 +225,6 @@ void stack_read_service(struct stack_request *r, size_t i, Swarm__V1__StackServi
     *out = sw_steal(item);
 }
 
-/* ---- a rollback ------------------------------------------------------------------------------ */
-
-static const Swarm__V1__StackRevision *default_revision(const struct stack_request *r,
-                                                        const Swarm__V1__Stack *s)
-{
-    SW_CLEANUP(stack_draft_fini) struct stack_draft found = { 0 };
-
-    /* What came before a change by hand is the current revision. */
-    if (s->target != 0 && s->target == s->good && stack_draft_find(&found, r->a->view, r->name))
-        return stack_revision(s, s->target);
-    return stack_previous(s);
-}
-
-static int choose_revision(struct stack_request *r, const Swarm__V1__Stack *s, struct sw_err *err)
-{
-    const uint64_t to = (uint64_t)sw_json_int(r->body, "To");
-    const Swarm__V1__StackRevision *chosen;
-
-    if (s == NULL || s->n_revisions == 0)
-        return sw_err_set(err, SW_E_NOT_FOUND,
-                          "stack %s has no revisions; the next deploy records them", r->name);
-    chosen = to != 0 ? stack_revision(s, to) : default_revision(r, s);
-    /* The response to the same request was lost. */
-    if (to == 0 && json_object_get(r->body, "Base") != NULL &&
-        s->attempt->kind == STACK_KIND(ROLLBACK) &&
-        s->attempt->base_serial == (uint64_t)sw_json_int(r->body, "Base"))
-        chosen = stack_revision(s, s->attempt->revision);
-    if (chosen == NULL && to != 0)
-        return sw_err_set(err, SW_E_NOT_FOUND, "stack %s has no revision %llu", r->name,
-                          (unsigned long long)to);
-    if (chosen == NULL)
-        return sw_err_set(err, SW_E_PRECONDITION,
-                          "stack %s has no earlier revision that has worked", r->name);
-    r->restores = chosen->number;
-    return 0;
-}
-
-static int load_revision(struct stack_request *r, struct sw_err *err)
-{
-    const Swarm__V1__Stack *s = stack_find(r->a->view, r->name);
-    struct stack_draft *d = &r->draft;
-
-    if (choose_revision(r, s, err) < 0 ||
-        stack_draft_load(d, r->a->view, stack_manifest(r->a->view, s, r->restores), err) < 0)
-        return err->code;
-    for (size_t i = 0; i < d->networks.n; i++) {
-        sw_strmap_set(&r->names[VIEW_NETWORK], d->networks.v[i]->network->annotations->name, r);
-        (void)json_array_append_new(r->objects, json_object());
-    }
-    for (size_t i = 0; i < d->files.n; i++) {
-        const struct control_file f = stack_file_of(d->files.v[i], NULL);
-
-        sw_strmap_set(&r->names[f.kind], stack_file_name(&f), r);
-    }
-    for (size_t i = 0; i < d->services.n + d->kept.n; i++) {
-        const Swarm__V1__StackItem *item =
-            i < d->services.n ? d->services.v[i] : d->kept.v[i - d->services.n];
-
-        sw_strmap_set(&r->names[VIEW_SERVICE], item->service->spec->annotations->name, r);
-    }
-    return 0;
-}
-
 /* ---- the services that the request lacks ----------------------------------------------------- */
 
 static void sort_others(struct stack_request *r)
@@ -318,7 +261,7 @@ int stack_read(struct stack_request *r, struct sw_err *err)
 {
     if (stack_check_base(r, !r->is_dry_run, err) < 0 ||
         (r->kind == STACK_KIND(DEPLOY) && read_objects(r, err) < 0) ||
-        (r->kind == STACK_KIND(ROLLBACK) && load_revision(r, err) < 0))
+        (r->kind == STACK_KIND(ROLLBACK) && stack_rollback_read(r, err) < 0))
         return err->code;
     sort_others(r);
     if (r->kind == STACK_KIND(REMOVAL) && r->removed.n == 0 &&

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * request.h - a deploy, rollback or removal of a stack, from its JSON to its commit. Private to this folder.
  *
- * request.c decodes it, check.c makes its plan, and commit.c stores it. routes.c calls them in steps, between
+ * request.c or rollback.c decodes it, check.c makes its plan, and commit.c stores it. routes.c calls them in steps, between
  * which the view may change. Functions with @err return 0 or an error that ends the request. What a user can
  * correct in the files is no error, but a refusal in the plan. */
 #ifndef SWARM_MANAGER_API_STACK_REQUEST_H
@@ -23,11 +23,14 @@ struct stack_request {
 
     struct stack_draft draft;
     uint64_t restores; /* for a rollback */
+    json_t *held; /* likewise: service -> the newer image for which it keeps its specification */
     /* The names of the stack's other services, with commas: those that it removes, or else those that it keeps. */
     struct sw_buf dropped;
     bool prunes;
     struct keys removed;
     bool secrets_change;
+    struct sw_map
+        renewed; /* the keys of the secrets and configs to which a rollback gives other content */
     struct sw_map names[VIEW_KINDS]; /* of the objects in @draft, and of "Files" */
     struct control_file *files; /* one for each file of @draft; from stack_check_objects() on */
     struct sw_map files_by_name[VIEW_KINDS];
@@ -70,6 +73,20 @@ enum { STACK_COMMIT_ITEMS = 1 };
 /** stack_commit() - add the request to @x. That stays empty if the request is stored already.
  * Return: 0; STACK_COMMIT_ITEMS if @x has only items, and the call must be repeated after their commit; SW_E_CONFLICT. */
 [[nodiscard]] int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err);
+
+/* ---- rollback.c ------------------------------------------------------------------------------ */
+
+/** stack_rollback_read() - load the revision of a rollback into r->draft. The services of r->held stay as they are.
+ * Return: 0; SW_E_NOT_FOUND or SW_E_PRECONDITION without such a revision; SW_E_INVALID; SW_E_CORRUPT. */
+[[nodiscard]] int stack_rollback_read(struct stack_request *r, struct sw_err *err);
+/** stack_rollback_check_image() - refuse @item if its image cannot be had. @s is the existing service, or NULL. */
+void stack_rollback_check_image(struct stack_request *r, const struct view_service *s,
+                                const Swarm__V1__StackService *item);
+/** stack_rollback_describe() - add to @entry of the plan what the client needs to print the differences.
+ * @next: the specification that @s gets; NULL if nothing differs */
+void stack_rollback_describe(const struct stack_request *r, const struct view_service *s,
+                             const Swarm__V1__StackService *item,
+                             const Swarm__V1__ServiceSpec *next, json_t *entry);
 
 /* ---- copy.c ---------------------------------------------------------------------------------- */
 

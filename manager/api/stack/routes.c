@@ -190,10 +190,7 @@ static bool check_services(struct submission *s)
         const size_t i = s->next;
 
         if (!is_deploy)
-            stack_check_service(
-                &s->r,
-                (i < d->services.n ? d->services.v[i] : d->kept.v[i - d->services.n])->service,
-                NULL);
+            stack_check_service(&s->r, stack_draft_service_at(d, i)->service, NULL);
         else if (!check_posted_service(s))
             return false;
     }

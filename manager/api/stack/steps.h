@@ -43,13 +43,23 @@ bool stack_remove_others(struct stack_step *x);
 /** stack_fail() - end the pass because of @verdict: begin a withdrawal, or else FAILED. While a step runs, it changes
  * nothing unless @is_final. */
 void stack_fail(struct stack_step *x, const struct stack_verdict *verdict, bool is_final);
-/** stack_note_completed_steps() - add to @a the steps of @from that have completed, unless @to has them too. */
+/** stack_service_has_started() - true if a task of @s has started and not ended. */
+bool stack_service_has_started(const struct view_service *s);
+
+/* ---- completion.c ---------------------------------------------------------------------------- */
+
+/** stack_runs_once() - true for a step, for a job without a schedule, and for a service whose tasks had completed in
+ * @restored, which may be NULL. A rollback or withdrawal does not run these. */
+bool stack_runs_once(const Swarm__V1__StackService *item, const Swarm__V1__StackRevision *restored);
+/** stack_has_completed() - true if the service @name is among the completed ones of @r, which may be NULL. */
+bool stack_has_completed(const Swarm__V1__StackRevision *r, const char *name);
+/** stack_note_completed() - set StackRevision.completed in the target of @edit, the record of the stack @name. */
+void stack_note_completed(const struct view *v, const char *name, Swarm__V1__Stack *edit);
+/** stack_note_completed_steps() - add to @a the services of @from that have completed, unless @to has them too. */
 void stack_note_completed_steps(const struct view *v, const Swarm__V1__StackManifest *from,
                                 const Swarm__V1__StackManifest *to, Swarm__V1__StackAttempt *a);
 /** stack_service_works() - true if all replicas of @s have its specification, and have completed or, unless @is_step, run. */
 bool stack_service_works(const struct view_service *s, bool is_step);
-/** stack_service_has_started() - true if a task of @s has started and not ended. */
-bool stack_service_has_started(const struct view_service *s);
 
 /* ---- collect.c ------------------------------------------------------------------------------- */
 

@@ -59,8 +59,12 @@ const Swarm__V1__StackRevision *stack_previous(const Swarm__V1__Stack *s)
             continue;
         if (r->fingerprint != now->fingerprint && r->result == STACK_RESULT(WORKED))
             return r;
-        if (r->fingerprint == now->fingerprint && r->restores != 0)
-            below = r->restores;
+        if (r->fingerprint != now->fingerprint || r->restores == 0)
+            continue;
+        below = r->restores;
+        /* It differs from that one if a service has kept its specification. */
+        if (stack_revision(s, below) != nullptr)
+            now = stack_revision(s, below);
     }
     return NULL;
 }
@@ -107,29 +111,42 @@ bool stack_target_has(const struct view *v, const Swarm__V1__Stack *s, uint64_t 
     return false;
 }
 
-static void add_images(const struct view *v, const Swarm__V1__StackManifest *m, struct sw_strs *out)
+static void add_image(const char *reference, const char *digest, struct sw_strs *out)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = sw_asprintf("%s %s", reference, digest);
+
+    sw_strs_insert(out, text);
+}
+
+/* @seen has the keys of the items that were added, since revisions share most of them. */
+static void add_images(const struct view *v, const Swarm__V1__StackManifest *m, struct sw_map *seen,
+                       struct sw_strs *out)
 {
     for (size_t i = 0; i < m->n_services + m->n_kept; i++) {
-        const Swarm__V1__StackService *item = stack_service_at(v, m, i);
+        const uint64_t key = i < m->n_services ? m->services[i] : m->kept[i - m->n_services];
+        const Swarm__V1__StackService *item = stack_service(v, key);
         const Swarm__V1__ContainerSpec *c = item != NULL ? item->spec->task->container : NULL;
-        SW_CLEANUP(sw_free_ptr)
-        char *text = c != NULL ? sw_asprintf("%s %s", c->image, c->image_digest) : NULL;
 
-        if (text != NULL)
-            sw_strs_insert(out, text);
+        if (c == nullptr || sw_map_get(seen, key) != nullptr)
+            continue;
+        sw_map_set(seen, key, seen);
+        add_image(c->image, c->image_digest, out);
+        for (size_t k = 0; k < c->n_mounts; k++) {
+            if (c->mounts[k]->type == SWARM__V1__MOUNT__TYPE__IMAGE)
+                add_image(c->mounts[k]->source, "", out);
+        }
     }
 }
 
 void stack_pin_images(const struct view *v, Swarm__V1__Stack *edit)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs images = { 0 };
-    Swarm__V1__Stack withdrawn = *edit;
-    const Swarm__V1__StackRevision *previous;
+    SW_CLEANUP(sw_map_fini) struct sw_map seen = { 0 };
 
-    withdrawn.target = edit->good;
-    previous = stack_previous(&withdrawn);
-    add_images(v, stack_manifest(v, edit, edit->good), &images);
-    add_images(v, stack_manifest(v, edit, previous != NULL ? previous->number : 0), &images);
+    for (size_t i = 0; i < edit->n_revisions; i++) {
+        if (edit->revisions[i]->result == STACK_RESULT(WORKED))
+            add_images(v, stack_manifest(v, edit, edit->revisions[i]->number), &seen, &images);
+    }
     while (edit->n_images > 0)
         sw_free(edit->images[--edit->n_images]);
     sw_free(sw_steal(edit->images));

@@ -49,7 +49,7 @@ const Swarm__V1__StackService *stack_service_at(const struct view *v,
 /** stack_target_has() - true if the target revision of @s has the service @item; with @or_kept, also as a kept one. */
 bool stack_target_has(const struct view *v, const Swarm__V1__Stack *s, uint64_t item, bool or_kept);
 
-/** stack_pin_images() - set the images of the record @edit, from its last good revision and the one before that. */
+/** stack_pin_images() - set the images of the record @edit, from its revisions that have worked. */
 void stack_pin_images(const struct view *v, Swarm__V1__Stack *edit);
 
 /** stack_member() - what the last deploy has written to @s. NULL if no deploy has. */

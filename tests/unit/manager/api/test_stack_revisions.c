@@ -29,6 +29,7 @@
 static struct model m;
 static struct control control;
 static struct api api;
+static json_t *refusals, *objects; /* of the last plan */
 
 static int setup(void **state)
 {
@@ -45,6 +46,8 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     (void)state;
+    json_decref(sw_steal(refusals));
+    json_decref(sw_steal(objects));
     control_fini(&control);
     model_fini(&m);
     return 0;
@@ -151,7 +154,8 @@ static Swarm__V1__StackFailure__Hold fails(const char *name)
     return stack()->attempt->failure->hold;
 }
 
-static void submit(Swarm__V1__StackAttempt__Kind kind, json_t *body)
+/* Return: false if it is refused. */
+static bool try_to_submit(Swarm__V1__StackAttempt__Kind kind, json_t *body)
 {
     struct stack_request r = {
         .a = &api, .name = "s", .author = "", .kind = kind, .is_dry_run = true, .body = body
@@ -173,8 +177,17 @@ static void submit(Swarm__V1__StackAttempt__Kind kind, json_t *body)
         stack_draft_add_service(&r.draft.services, item);
         stack_check_service(&r, item, &warnings);
     }
+    for (size_t i = 0; kind == STACK_KIND(ROLLBACK) && i < r.draft.services.n + r.draft.kept.n; i++)
+        stack_check_service(&r, stack_draft_service_at(&r.draft, i)->service, NULL);
     stack_check_together(&r);
-    assert_int_equal(json_array_size(r.refusals), 0);
+    json_decref(refusals);
+    json_decref(objects);
+    refusals = json_incref(r.refusals);
+    objects = json_incref(r.objects);
+    if (json_array_size(refusals) > 0) {
+        stack_request_fini(&r);
+        return false;
+    }
     do {
         struct txn *x = model_begin(&m);
 
@@ -184,6 +197,13 @@ static void submit(Swarm__V1__StackAttempt__Kind kind, json_t *body)
     assert_int_equal(rc, 0);
     stack_request_fini(&r);
     apply();
+    return true;
+}
+
+static void submit(Swarm__V1__StackAttempt__Kind kind, json_t *body)
+{
+    if (!try_to_submit(kind, body))
+        fail_msg("%s", json_dumps(refusals, 0));
 }
 
 /* @more: further members of the entry in JSON, or NULL. */
@@ -488,6 +508,251 @@ static void rollback_to_another_registry_has_its_credentials(void **state)
     assert_string_equal(service("web")->s->spec->registry_auth, "a");
 }
 
+/* ---- images and data ------------------------------------------------------------------------- */
+
+#define HEX(c)    c c c c c c c c
+#define DIGEST(c) "sha256:" HEX(HEX(c))
+
+struct release {
+    const char *image;
+    const char *build; /* the label swarm.build without "Digest", or NULL */
+    bool is_own;
+};
+
+static json_t *database(const char *name, struct release r)
+{
+    json_t *e = entry(name, r.image, WITH_DATA);
+    json_t *labels = json_object_get(json_object_get(e, "Spec"), "Labels");
+
+    if (r.build != nullptr)
+        json_object_set_new(
+            labels, "swarm.build",
+            json_sprintf("{\"Digest\":\"%s\",%s}", strchr(r.image, '@') + 1, r.build));
+    if (r.is_own)
+        json_object_set_new(labels, "swarm.own-image", json_string("true"));
+    return e;
+}
+
+static void release_with(const char *db, const char *web)
+{
+    deploy(entry("db", db, WITH_DATA), entry("web", web, NULL));
+    works();
+}
+
+static void roll_back_to(int revision, const char *downgraded)
+{
+    submit(STACK_KIND(ROLLBACK),
+           json_pack("{s:i,s:[s*]}", "To", revision, "Downgrade", downgraded));
+    works();
+}
+
+static void only_a_newer_image_from_outside_keeps_its_service(void **state)
+{
+#define BASE(c)    "\"Base\":\"" DIGEST(c) "\""
+#define SOURCES(c) "\"Sources\":{\"pg:1\":\"" DIGEST(c) "\"}"
+    static const char a[] = "db@" DIGEST("a"), b[] = "db@" DIGEST("b");
+    static const struct {
+        struct release old, now;
+        bool stays;
+    } rows[] = {
+        { { .image = "db:16" }, { .image = "db:17" }, true },
+        { { .image = "db:16@" DIGEST("a") }, { .image = "db:16@" DIGEST("b") }, true },
+        { { .image = "db:16@" DIGEST("a") }, { .image = "db:16.1@" DIGEST("a") }, false },
+        { { .image = "ci:1" }, { .image = "ci:2", .is_own = true }, false },
+        { { .image = "ci:1", .is_own = true }, { .image = "db:17" }, true },
+        { { a, .build = BASE("1") }, { b, .build = BASE("1") }, false },
+        { { a, .build = BASE("1") }, { b, .build = BASE("2") }, true },
+        { { a, .build = BASE("1") "," SOURCES("3") },
+          { b, .build = BASE("1") "," SOURCES("4") },
+          false },
+        { { .image = a }, { b, .build = BASE("a") }, false },
+        { { .image = a }, { b, .build = BASE("2") }, true },
+        /* Builds of 2.0. */
+        { { a, .build = SOURCES("1") }, { b, .build = SOURCES("1") }, false },
+        { { a, .build = SOURCES("1") }, { b, .build = SOURCES("2") }, true },
+        { { a, .build = SOURCES("1") }, { b, .build = BASE("1") }, false },
+        { { a, .build = SOURCES("1") }, { b, .build = BASE("2") }, true },
+    };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++) {
+        uint64_t task;
+
+        teardown(state);
+        setup(state);
+        deploy(database("db", rows[i].old), entry("web", "web:1", NULL));
+        works();
+        deploy(database("db", rows[i].now), entry("web", "web:2", NULL));
+        works();
+        task = task_of("db");
+        roll_back();
+        if (strcmp(image_of("db"), rows[i].stays ? rows[i].now.image : rows[i].old.image) != 0)
+            fail_msg("row %zu: the service has %s", i, image_of("db"));
+        assert_int_equal(task_of("db") == task, rows[i].stays);
+        assert_int_equal(json_object_get(json_array_get(objects, 0), "HeldImage") != nullptr,
+                         rows[i].stays);
+        assert_string_equal(image_of("web"), "web:1");
+    }
+}
+
+static void kept_service_stays_through_further_rollbacks_until_it_is_named(void **)
+{
+    release_with("db:16", "web:1");
+    release_with("db:16", "web:2");
+    release_with("db:17", "web:3");
+    roll_back();
+    works();
+    roll_back();
+    works();
+    assert_string_equal(image_of("web"), "web:1");
+    assert_string_equal(image_of("db"), "db:17");
+    roll_back_to(1, "db");
+    assert_string_equal(image_of("db"), "db:16");
+    roll_back_to(3, nullptr); /* to the newer image */
+    assert_string_equal(image_of("db"), "db:17");
+    roll_back_to(6, nullptr); /* the rollback that had the older one */
+    assert_string_equal(image_of("db"), "db:17");
+}
+
+static void oldest_revision_remains_for_the_command_that_is_printed(void **)
+{
+    release_with("db:16", "web:0");
+    for (int i = 1; i < STACK_REVISIONS_MAX; i++) {
+        SW_CLEANUP(sw_free_ptr) char *image = sw_asprintf("web:%d", i);
+
+        release_with("db:17", image);
+    }
+    roll_back_to(1, nullptr);
+    roll_back_to(1, "db");
+    assert_string_equal(image_of("db"), "db:16");
+}
+
+static void image_that_has_never_run_is_taken_back(void **)
+{
+    release_with("db:16", "web:1");
+    deploy(entry("db", "db:17", WITH_DATA), entry("web", "web:2", NULL));
+    sw_list_each_safe(l, &service("db")->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (t->o->key == task_of("db")) {
+            model_delete(&m, t->o->key);
+            break;
+        }
+    }
+    roll_back();
+    assert_string_equal(image_of("db"), "db:16");
+}
+
+static void removed_or_renamed_service_does_not_return_with_an_older_image(void **state)
+{
+    for (int is_renamed = 0; is_renamed < 2; is_renamed++) {
+        teardown(state);
+        setup(state);
+        release_with("db:16", "web:1");
+        if (is_renamed) {
+            deploy(entry("pg", "db:17", WITH_DATA), entry("web", "web:1", NULL));
+        } else {
+            release_with("db:17", "web:1");
+            deploy(entry("web", "web:1", NULL), NULL);
+        }
+        works();
+        assert_false(try_to_submit(STACK_KIND(ROLLBACK), json_pack("{s:i}", "To", 1)));
+        assert_non_null(json_object_get(json_array_get(refusals, 0), "IsDowngrade"));
+        assert_null(service("db"));
+    }
+}
+
+static void kept_service_keeps_what_it_depends_on(void **)
+{
+    json_t *db = entry("db", "db:17", WITH_DATA);
+
+    release_with("db:16", "web:1");
+    json_object_set_new(json_object_get(json_object_get(db, "Spec"), "Labels"), "swarm.depends-on",
+                        json_string("keys:started"));
+    deploy(entry("keys", "keys:1", NULL), db);
+    works();
+    roll_back();
+    works();
+    assert_non_null(service("keys"));
+    assert_non_null(service("web"));
+}
+
+static void withdrawal_does_not_pass_a_revision_that_stayed_with_a_newer_image(void **)
+{
+    release_with("db:16", "web:1");
+    deploy(entry("db", "db:17", WITH_DATA), entry("web", "web:2", NULL));
+    assert_int_equal(fails("web"), STACK_HOLD(DATA));
+    deploy(entry("db", "db:18", WITH_DATA), entry("web", "web:3", NULL));
+    model_report(&m, task_of("db"), TASK_STATE(FAILED));
+    assert_int_equal(fails("db"), STACK_HOLD(DATA));
+    assert_string_equal(image_of("db"), "db:18");
+}
+
+static void service_that_had_completed_is_not_run_again(void **state)
+{
+    static const char once[] =
+        "{\"Spec\":{\"TaskTemplate\":{\"RestartPolicy\":{\"Condition\":\"on-failure\"}}}}";
+    enum { ROLLED_BACK, WITHDRAWN, REMOVED, NOT_COMPLETED, CASES };
+
+    for (int how = 0; how < CASES; how++) {
+        teardown(state);
+        setup(state);
+        deploy(entry("migrate", "web:1", once), entry("web", "web:1", NULL));
+        works();
+        if (how != NOT_COMPLETED)
+            complete("migrate");
+        deploy(entry("web", "web:2", NULL),
+               how == REMOVED ? NULL : entry("migrate", "web:2", once));
+        if (how != REMOVED)
+            complete("migrate");
+        if (how == WITHDRAWN) {
+            assert_int_equal(fails("web"), STACK_HOLD(NONE));
+        } else {
+            works();
+            roll_back();
+        }
+        assert_string_equal(image_of("migrate"), "web:1");
+        /* A worker whose new release exits at once must run again. */
+        assert_int_equal(task_of("migrate") != 0, how == NOT_COMPLETED);
+        assert_int_equal(stack()->attempt->n_completed_steps, how != REMOVED);
+    }
+}
+
+static void every_listed_revision_that_has_worked_keeps_its_images(void **)
+{
+    for (int i = 0; i < STACK_REVISIONS_MAX + 2; i++) {
+        SW_CLEANUP(sw_free_ptr) char *image = sw_asprintf("web:%02d", i);
+
+        deploy(entry("web", image, NULL), NULL);
+        works();
+    }
+    deploy(entry("web", "web:last", NULL), NULL);
+    assert_int_equal(stack()->n_images, STACK_REVISIONS_MAX - 1);
+    assert_string_equal(stack()->images[0], "web:03 ");
+}
+
+static bool lacks_first_image(void *, const char *digest)
+{
+    return strcmp(digest, DIGEST("a")) == 0;
+}
+
+static void revision_without_its_image_is_refused_unless_a_registry_has_it(void **)
+{
+    api.o.image_is_missing = lacks_first_image;
+    deploy(entry("app", "web@" DIGEST("a"), NULL), NULL);
+    works();
+    deploy(entry("web", "web@" DIGEST("b"), NULL), NULL);
+    works();
+    assert_false(try_to_submit(STACK_KIND(ROLLBACK), json_object()));
+    assert_int_not_equal(task_of("web"), 0);
+    submit(STACK_KIND(ROLLBACK),
+           json_pack("{s:[O]}", "InRegistry",
+                     json_object_get(json_array_get(refusals, 0), "MissingImage")));
+    assert_int_not_equal(task_of("app"), 0);
+}
+
+/* ---- what a stack remembers ------------------------------------------------------------------ */
+
 static void deploy_commit(const char *commit, const char *more)
 {
     submit(STACK_KIND(DEPLOY), json_pack("{s:s,s:{s:i},s:[o]}", "Commit", commit, "Inputs", "A", 1,
@@ -574,6 +839,16 @@ int main(void)
         TEST(static_address_is_kept_for_a_service_that_a_later_batch_creates),
         TEST(withdrawal_does_not_bring_back_a_kept_service_that_was_removed),
         TEST(service_that_waits_for_its_former_name_never_runs_beside_it),
+        TEST(only_a_newer_image_from_outside_keeps_its_service),
+        TEST(kept_service_stays_through_further_rollbacks_until_it_is_named),
+        TEST(oldest_revision_remains_for_the_command_that_is_printed),
+        TEST(image_that_has_never_run_is_taken_back),
+        TEST(removed_or_renamed_service_does_not_return_with_an_older_image),
+        TEST(kept_service_keeps_what_it_depends_on),
+        TEST(withdrawal_does_not_pass_a_revision_that_stayed_with_a_newer_image),
+        TEST(service_that_had_completed_is_not_run_again),
+        TEST(every_listed_revision_that_has_worked_keeps_its_images),
+        TEST(revision_without_its_image_is_refused_unless_a_registry_has_it),
         TEST(commit_that_changes_nothing_becomes_the_running_one),
         TEST(inputs_last_as_long_as_the_data),
     };
