@@ -8,6 +8,7 @@
 #include "manager/dispatcher/assign.h"
 #include "manager/view/each.h"
 #include "manager/view/resource/holds.h"
+#include "manager/volume/local_volume.h"
 #include "proto/pb.h"
 #include "proto/pb_field.h"
 
@@ -217,6 +218,7 @@ static int write_task(struct task_stream *ts, const struct task_stream_source *f
     const struct cached_spec *common = common_of(from->cache, t);
     struct assign_view own;
     Swarm__V1__AssignedTask *entry = &own.task;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs kept = { 0 };
 
     if (common == NULL)
         return -ENOMEM;
@@ -228,6 +230,9 @@ static int write_task(struct task_stream *ts, const struct task_stream_source *f
     assign_view_own(&own, t);
     entry->common = common->id;
     entry->egress_held = holds_is_held(from->view, HOLD_EGRESS);
+    local_volume_kept_paths(from->view, view_task_service(t), &kept);
+    entry->n_kept_paths = kept.n;
+    entry->kept_paths = kept.v;
     a.n_tasks = 1;
     a.tasks = &entry;
     return pb_pack(&a, out);

@@ -19,6 +19,7 @@
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/last_backup.h"
+#include "manager/volume/logs/untied.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/placement.h"
 #include "manager/volume/policy.h"
@@ -337,7 +338,9 @@ static const Swarm__V1__VolumeCopy *settle(const struct volume_answer *a, struct
         here->has_data = true;
         here->ties_when_written = false;
     }
-    if (n->left != NULL && former != here) {
+    if (record->ties_nothing || (n->flags & LOCAL_NOT_DATA))
+        volume_untied_update(b, record);
+    if (n->left != NULL && former != here && !record->ties_nothing) {
         volume_edit_diverge(former, here, b->now_ns);
         volume_decide_others(b, record, here, VOLUME_OTHERS_DIVERGE);
     } else if (is_new ||

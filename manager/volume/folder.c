@@ -65,19 +65,19 @@ enum sw_mount_use folder_mount_use(const Swarm__V1__Annotations *service, const 
     return sw_mount_use(&labels, m->target);
 }
 
-static bool is_declared(const Swarm__V1__Annotations *service, const char *target)
+bool folder_mount_is_data(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
 {
-    for (size_t i = 0; service != NULL && i < service->n_labels; i++) {
-        if (sw_mount_label_is_for(service->labels[i]->key, target))
-            return true;
-    }
-    return false;
+    const struct sw_labels labels = service_labels_only(service);
+
+    return sw_mount_is_data(&labels, m->target);
 }
 
 bool folder_mount_has_data(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
 {
-    return !m->read_only && folder_mount_use(service, m) == SW_MOUNT_DATA &&
-           (!sw_container_path_is_temporary(m->target) || is_declared(service, m->target));
+    const struct sw_labels labels = service_labels_only(service);
+
+    return !m->read_only && sw_mount_use(&labels, m->target) == SW_MOUNT_DATA &&
+           sw_unnamed_mount_is_data(&labels, m->target);
 }
 
 const char *folder_path(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)

@@ -31,6 +31,8 @@ const char *folder_name(const char *path, char out[FOLDER_NAME_BYTES]);
 /** folder_mount_use() - sw_mount_use() for @m, a mount of any kind. @service may be NULL. */
 enum sw_mount_use folder_mount_use(const Swarm__V1__Annotations *service,
                                    const Swarm__V1__Mount *m);
+/** folder_mount_is_data() - sw_mount_is_data() for @m, a mount of any kind. @service may be NULL. */
+bool folder_mount_is_data(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m);
 /** folder_mount_has_data() - true if @m is a folder, provided that it mounts a path of the host. @service may be NULL. */
 bool folder_mount_has_data(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m);
 /** folder_path() - the path of @m if it is a folder, borrowed and with its templates; otherwise NULL. @service may be

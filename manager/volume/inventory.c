@@ -13,6 +13,7 @@
 #include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/logs/untied.h"
 #include "manager/volume/machine.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/node_mounts.h"
@@ -182,6 +183,8 @@ static void compare_with_node(const struct inventory *x, Swarm__V1__VolumeCopy *
     } else if (reported != NULL) {
         compare_other(copy, node, reported);
     }
+    if (x->record->ties_nothing)
+        copy->has_data = copy->written = false;
     /* All writers that were assigned to an ordinary volume have ended without running. */
     if (copy->n_users > 0 && copy->has_data && !copy->ties_when_written && !copy->written &&
         copy->used_ns == 0 && copy->node != 0 && node_is_ready(node->n) &&
@@ -475,6 +478,7 @@ void volume_inventory_update(struct volume_batch *b, const struct volume_holders
         return;
     }
     x.record = volume_batch_edit(b, name);
+    volume_untied_update(b, x.record);
     n_homes = volume_count_homes(x.record);
     for (size_t i = 0; i < x.record->n_copies; i++) {
         Swarm__V1__VolumeCopy *copy = x.record->copies[i];

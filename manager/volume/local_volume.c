@@ -97,7 +97,12 @@ static void add(struct local_volumes *l, const char *name, unsigned flags)
         sw_array_grow(l->flags, l->n, 0);
         l->flags[i] = 0;
     }
-    l->flags[i] |= flags;
+    /* One mount for data makes the whole volume data. */
+    if ((l->flags[i] & LOCAL_WRITABLE) && (flags & LOCAL_WRITABLE) &&
+        !(l->flags[i] & flags & LOCAL_NOT_DATA))
+        l->flags[i] = (l->flags[i] | flags) & ~(unsigned)LOCAL_NOT_DATA;
+    else
+        l->flags[i] |= flags;
 }
 
 /* Files that a user wants backed up are data even if no task has changed them. */
@@ -142,7 +147,9 @@ static void add_volume(const struct collector *c, const Swarm__V1__Mount *m)
     }
     if (add_bound(c, m, name))
         return;
-    if (!m->read_only)
+    if (!m->read_only && !folder_mount_is_data(c->service, m))
+        flags = LOCAL_WRITABLE | LOCAL_NOT_DATA;
+    else if (!m->read_only)
         flags = LOCAL_WRITABLE | (volume_mount_is_of_project(m) ? 0 : LOCAL_ORDINARY);
     if (depends_on_slot(m->source, &c->values)) {
         flags |= LOCAL_OF_SLOT;
@@ -159,7 +166,9 @@ static void add_slot_volume(const struct collector *c, const char *target)
     if (c->service == NULL || !is_wanted(c, target) || !sw_slot_volume_applies(&labels, target))
         return;
     name = sw_slot_volume_name(c->service->name, target, c->slot);
-    add(c->out, name, LOCAL_WRITABLE | LOCAL_OF_SLOT);
+    add(c->out, name,
+        LOCAL_WRITABLE | LOCAL_OF_SLOT |
+            (sw_unnamed_mount_is_data(&labels, target) ? 0 : LOCAL_NOT_DATA));
     c->out->of_slot = true;
 }
 
@@ -215,7 +224,20 @@ bool local_volume_is_of_image(const Swarm__V1__Task *t, const char *target)
     return false;
 }
 
-/* Any image may have the VOLUME, until a task of it has started. The record names only the last one that lacks it. */
+void local_volume_kept_paths(const struct view *v, const Swarm__V1__Annotations *service,
+                             struct sw_strs *out)
+{
+    const Swarm__V1__Volume *paths = paths_of(v, service);
+
+    for (size_t i = 0; paths != NULL && i < paths->n_image_volumes; i++) {
+        if (!volume_names_include(paths->image_lacks, paths->n_image_lacks,
+                                  paths->image_volumes[i]))
+            sw_strs_add(out, paths->image_volumes[i]);
+    }
+}
+
+/* Only for a path that the service has left. Any image may have the VOLUME again, until a task of it has started. The
+ * record names only the last one that lacks it. */
 static bool image_lacks(const struct collector *c, const Swarm__V1__Volume *paths,
                         const char *image, const char *target)
 {

@@ -14,6 +14,7 @@ enum local_volume_flag {
     LOCAL_WRITABLE = 1,
     LOCAL_ORDINARY = 2, /* it ties its tasks even before anything is known to be written */
     LOCAL_OF_SLOT = 4,  /* its name contains the slot number */
+    LOCAL_NOT_DATA = 8, /* it is writable, but only for logs or temporary files (logs/untied.h) */
 };
 
 struct local_volumes { /* {0} is the empty list */
@@ -56,6 +57,10 @@ bool local_volumes_has(const struct local_volumes *l, const char *name);
 char *local_volume_paths_name(const char *service);
 /** local_volume_slot_paths() - add the paths at which @spec has local slot volumes to @out. */
 void local_volume_slot_paths(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                             struct sw_strs *out);
+/** local_volume_kept_paths() - add the paths at which the tasks of @service (may be NULL) get the slot volumes that exist,
+ * whether or not their image has such a VOLUME, to @out. */
+void local_volume_kept_paths(const struct view *v, const Swarm__V1__Annotations *service,
                              struct sw_strs *out);
 /** local_volume_is_paths_name() - true if @name is that of such a record. */
 static inline bool local_volume_is_paths_name(const char *name)

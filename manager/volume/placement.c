@@ -346,6 +346,7 @@ static const Swarm__V1__VolumeCopy *find_home(const struct placement *p, struct 
         volume_holders_of(&p->tracker->holders, n->name, &nodes) > 0) {
         n->record = n->draft = pb_new(&swarm__v1__volume__descriptor);
         pb_set_string(&n->draft->name, n->name);
+        n->draft->ties_nothing = (n->flags & LOCAL_NOT_DATA) != 0;
         volume_inventory_add(&p->records, &p->tracker->holders, n->draft);
     }
     p->answer->n_copies += n->record != NULL ? n->record->n_copies : 0;
@@ -357,6 +358,9 @@ static const Swarm__V1__VolumeCopy *find_home(const struct placement *p, struct 
     }
     n->home = volume_home_among(n->record, p->spec, p->slot.number, &allowed);
     n->home = home_before_rename(p, n);
+    if (n->record != NULL && n->record->ties_nothing &&
+        (!(n->flags & LOCAL_WRITABLE) || (n->flags & LOCAL_NOT_DATA)))
+        return NULL;
     if (n->home == NULL)
         return find_data(p, n);
     n->is_tied = n->home->has_data || may_have_unlisted_data(p, n);
@@ -633,14 +637,15 @@ static void choose_without_data(const struct placement *p)
              stay(p, n, n->home->leaving ? n->home->successor : n->home->node)))
             return;
     }
-    /* With "volume create", a user says where a new volume is to be. */
+    /* With "volume create", a user says where a new volume is to be. Logs are continued if possible. */
     each_need(n, a)
     {
         for (size_t i = 0; n->home == NULL && n->record != NULL && i < n->record->n_copies; i++) {
             const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
 
             if (copy->n_users == 0 && copy->identity != NULL &&
-                (copy->identity->requested || was_own(p, copy)) && stay(p, n, copy->node))
+                (copy->identity->requested || n->record->ties_nothing || was_own(p, copy)) &&
+                stay(p, n, copy->node))
                 return;
         }
     }

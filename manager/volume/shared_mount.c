@@ -29,7 +29,9 @@ static bool is_own_to_service(const char *source)
 bool shared_mount_needs_one_writer(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m)
 {
     return !m->read_only && m->source[0] != '\0' && data_mount_kind(m) != DATA_MOUNT_NONE &&
-           !is_own_to_service(m->source) && folder_mount_use(spec->annotations, m) == SW_MOUNT_DATA;
+           !is_own_to_service(m->source) &&
+           folder_mount_use(spec->annotations, m) == SW_MOUNT_DATA &&
+           folder_mount_is_data(spec->annotations, m);
 }
 
 static bool is_same_directory(const Swarm__V1__Mount *a, const Swarm__V1__Mount *b)

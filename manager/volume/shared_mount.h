@@ -6,7 +6,7 @@
 #include "manager/view/view.h"
 
 /** shared_mount_needs_one_writer() - true if @m, a mount of @spec, is writable, can hold data that another
- * service could mount too, and is declared neither shared nor disposable. */
+ * service could mount too, and is data that is not declared shared. */
 bool shared_mount_needs_one_writer(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m);
 
 /** shared_mount_is_written_by() - true if @spec has such a mount of the same directory as @m, for which

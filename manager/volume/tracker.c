@@ -316,11 +316,9 @@ static void add_paths(struct volume_tracker *t, const struct view_task *vt,
 {
     const Swarm__V1__TaskData *data = status != NULL ? status->data : NULL;
 
-    for (size_t i = 0; data != NULL && vt->service != NULL && i < data->n_image_volumes; i++) {
-        if (volume_policy_follows(vt->service->s->spec))
-            t->has_new_paths |= volume_usage_add_path(
-                &t->batch, vt->service->s->spec->annotations->name, data->image_volumes[i]);
-    }
+    for (size_t i = 0; data != NULL && vt->service != NULL && i < data->n_image_volumes; i++)
+        t->has_new_paths |= volume_usage_add_path(
+            &t->batch, vt->service->s->spec->annotations->name, data->image_volumes[i]);
 }
 
 static void add_reported_paths(struct volume_tracker *t)

@@ -6,7 +6,6 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/rules/node/release.h"
-#include "common/rules/service/volume_name.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/decide.h"
@@ -39,7 +38,7 @@ bool volume_usage_add_path(struct volume_batch *b, const char *service, const ch
     return true;
 }
 
-/* A tag may stand for another image on each node, so the list for one image only shrinks. */
+/* A path that the service has left is in use again once an image has that VOLUME. */
 static void note_image(struct volume_batch *b, const struct view_task *vt, const Swarm__V1__Task *t)
 {
     const Swarm__V1__ServiceSpec *spec = vt->service->s->spec;
@@ -48,23 +47,15 @@ static void note_image(struct volume_batch *b, const struct view_task *vt, const
     const Swarm__V1__Volume *known = volume_batch_get(b, name);
     SW_CLEANUP(sw_strs_fini) struct sw_strs lacks = { 0 };
     Swarm__V1__Volume *record;
-    bool is_same;
 
-    if (known == NULL || own == NULL ||
+    if (known == NULL || known->n_image_lacks == 0 || own == NULL ||
         strcmp(own->container->image, spec->task->container->image) != 0)
         return;
-    is_same = strcmp(known->image, own->container->image) == 0;
-    for (size_t i = 0; i < known->n_image_volumes; i++) {
-        const char *path = known->image_volumes[i];
-        SW_CLEANUP(sw_free_ptr) char *volume = sw_slot_volume_name(name + 1, path, t->slot);
-
-        /* Without a claim, a mount or a label may have kept the path out of the status. */
-        if (!local_volume_is_of_image(t, path) &&
-            (is_same ? volume_names_include(known->image_lacks, known->n_image_lacks, path)
-                     : local_volume_claim(t, volume) != NULL))
-            sw_strs_add(&lacks, path);
+    for (size_t i = 0; i < known->n_image_lacks; i++) {
+        if (!local_volume_is_of_image(t, known->image_lacks[i]))
+            sw_strs_add(&lacks, known->image_lacks[i]);
     }
-    if (lacks.n == (is_same ? known->n_image_lacks : 0))
+    if (lacks.n == known->n_image_lacks && strcmp(known->image, own->container->image) == 0)
         return;
     record = volume_batch_edit(b, name);
     pb_set_string(&record->image, own->container->image);
@@ -170,12 +161,13 @@ static void note_run(const struct usage *u)
         (stored == NULL || u->task->meta->version < stored->meta->version) &&
         (claim == NULL || claim->token != home->token))
         return;
-    if ((!u->has_written || home->has_data) && home->used_ns >= SW_MAX(created_ns, 1) &&
+    if ((!u->has_written || home->has_data || known->ties_nothing) &&
+        home->used_ns >= SW_MAX(created_ns, 1) &&
         at_ns <= home->used_ns + known->n_copies * (uint64_t)USED_RESOLUTION_NS &&
         u->task->desired != SWARM__V1__TASK_STATE__TASK_REMOVE)
         return;
     edit = volume_copy_on(volume_batch_edit(u->batch, u->name), u->task->node);
-    edit->has_data |= u->has_written;
+    edit->has_data |= u->has_written && !known->ties_nothing;
     edit->used_ns = SW_MAX(edit->used_ns, SW_MAX(at_ns, 1));
 }
 
@@ -235,7 +227,10 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
         else if (status_state(t) == SWARM__V1__TASK_STATE__TASK_REJECTED)
             note_rejection(&u);
         record = volume_batch_get(b, u.name);
-        if (record != NULL && status_ended(t)) /* so that it is compared with the node */
+        /* So that it is compared with the node, or with a label that has changed. */
+        if (record != NULL &&
+            (status_ended(t) || ((u.flags & LOCAL_WRITABLE) &&
+                                 record->ties_nothing != ((u.flags & LOCAL_NOT_DATA) != 0))))
             (void)volume_batch_edit(b, u.name);
         n_copies += record != NULL ? record->n_copies : 0;
     }

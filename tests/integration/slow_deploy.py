@@ -155,7 +155,7 @@ def test_host_path_is_created_and_anonymous_volumes_are_kept(lab, tmp_path, tmp_
     inside(lab, "four_db", "touch /var/data/row /tmp/row /app/node_modules/row /host/row")
     assert "No changes." in deploy("four").stdout
     deploy("four", env={"V": "2"})
-    assert inside(lab, "four_db", "find /var/data /tmp /app /host -name row") == "/var/data/row\n/host/row\n"
+    assert inside(lab, "four_db", "find /var/data /tmp /app /host -name row") == "/var/data/row\n/tmp/row\n/host/row\n"
     assert "four_db.var--data.1" in swarm(lab, "volume", "ls", "--all-nodes").stdout
 
 

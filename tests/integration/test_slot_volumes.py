@@ -7,6 +7,7 @@ import pytest
 
 from helpers.cli import swarm
 from helpers.lab import make_lab, wait_for
+from helpers.project_folder import commit
 from helpers.task_files import QUICK, inside, wait_content
 
 # With $LAST, the task first writes when it is stopped or crashes, as Redis does.
@@ -202,3 +203,27 @@ def test_unwritten_volume_follows_the_image_and_fails_over(lab):
         lab.run("start", 2)
     wait_for("node2", lambda: all(node["Status"]["State"] == "ready" for node in lab.api("GET", "/nodes")), 60)
     assert volumes(lab, "web") == []
+
+
+def test_what_tasks_write_survives_a_deploy_unless_the_mount_exposes_a_build(lab, tmp_path):
+    paths = "/data", "/var/cache/bind", "/var/log/app", "/tmp", "/app/media", "/app/storage"
+
+    def deploy(release, volumes):
+        commit(tmp_path, {
+            "Dockerfile": "FROM busybox:1\nCOPY storage /app/storage\n"
+                          f"RUN mkdir /app/vendor /app/media && echo {release} >/app/vendor/version\n{volumes}\n",
+            "storage/sample": "sample\n",
+            "compose.yaml": json.dumps({"services": {"web": {
+                "build": ".", "command": ["sleep", "1000"], "stop_grace_period": "0s",
+                "volumes": [".:/app", "/app/vendor", "/app/media", "/app/storage"]}}})})
+        swarm(lab, "deploy", "kept", cwd=tmp_path)
+        return lab.running("kept_web")[0]
+
+    task = deploy(1, "VOLUME /data /var/cache/bind /var/log/app /tmp /unwritten")
+    for path in *paths, "/app/vendor":
+        write(task, f"{path}/row", "row")
+    for release in 2, 3:  # as from redis:7 to redis:8
+        task = deploy(release, "")
+        assert [path for path in (*paths, "/app/vendor") if os.path.exists(inside(task, f"{path}/row"))] == list(paths)
+        wait_content(lab, "kept_web", "/app/vendor/version", f"{release}\n")
+        assert not os.path.exists(inside(task, "/unwritten"))

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A mount without data does not tie a task to its node: the task fails over without any command or label."""
 import json
+import pathlib
+import time
 
 import pytest
 
@@ -10,7 +12,7 @@ from helpers.node_folders import lab_with_folders
 from helpers.project_folder import commit
 from helpers.task_files import QUICK, wait_content
 
-IMAGE = "FROM busybox:1\nRUN mkdir /data && echo sample >/data/sample\nVOLUME /data /var/cache/app\n"
+IMAGE = "FROM busybox:1\nRUN mkdir /data && echo sample >/data/sample\nVOLUME /data /var/log/app\n"
 DISPOSABLE = "--label", "swarm.mount./data=disposable"
 READ, WRITE = "cat /data/* || true", "echo rows >/data/rows"
 
@@ -40,8 +42,9 @@ def create_services(lab, folder):
         "unwritten-sourceless": (READ, "--mount", "target=/data", "busybox:1"),
         "unwritten-folder": (READ, *bind("unwritten"), "busybox:1"),
         "temporary-tmpfs": (WRITE, "--mount", "type=tmpfs,target=/data", "busybox:1"),
-        "temporary-image-volume": ("echo page >/var/cache/app/page", "app:1"),
+        "temporary-image-volume": ("echo page >/var/log/app/page", "app:1"),
         "temporary-sourceless": ("echo page >/tmp/page", "--mount", "target=/tmp", "busybox:1"),
+        "logs-volume": ("echo GET >/var/log/web/access", "--mount", "source=logs,target=/var/log/web", "busybox:1"),
         "disposable-volume": (WRITE, *DISPOSABLE, "--mount", "source=disposable,target=/data", "busybox:1"),
         "disposable-image-volume": (WRITE, *DISPOSABLE, "app:1"),
         "disposable-folder": (WRITE, *DISPOSABLE, *bind("disposable"), "busybox:1"),
@@ -100,3 +103,43 @@ def test_tasks_without_data_fail_over_by_themselves(lab, tmp_path, event):
     assert len(moves) == (event == "drain"), moves
     problems = json.loads(swarm(lab, "status", "--format", "json", check=False).stdout)["Problems"] or []
     assert [p for p in problems if p["Kind"] in ("volume-diverged", "drain-blocked")] == []
+
+
+def test_sites_with_bytecode_and_logs_answer_again_within_ten_seconds(lab, tmp_path):
+    def site(port, script, *mounts):
+        return {"image": "busybox:1", "command": ["sh", "-ec", f"{script}; exec httpd -f -h /app"],
+                "stop_grace_period": "0s", "volumes": mounts, "ports": [f"{port}:80"]}
+
+    compiles = "mkdir -p /app/shop/__pycache__; cp /bin/busybox /app/shop/__pycache__/views.cpython-313.pyc"
+    logs = "echo GET >>/var/log/nginx/access.log"
+    stacks = {"python": {"web": site(8001, compiles, ".:/app")},
+              "nginx": {"web": site(8002, logs, "./index.html:/app/index.html:ro", "./logs:/var/log/nginx")},
+              # Here ./logs is a part of the volume of the whole project.
+              "both": {"app": site(8003, compiles, ".:/app"),
+                       "web": site(8004, logs, ".:/app:ro", "./logs:/var/log/nginx")}}
+    swarm(lab, "node", "update", "--availability", "pause", "node1")
+    for name, services in stacks.items():
+        commit(tmp_path / name, {"compose.yaml": json.dumps({"services": services}), "index.html": "hello\n",
+                                 "shop/views.py": "pass\n", "logs/.gitkeep": ""})
+        swarm(lab, "deploy", cwd=tmp_path / name)
+    swarm(lab, "node", "update", "--availability", "active", "node1")
+    wait_for("the report of the logs", lambda: "node2/nginx.logs" in swarm(
+        lab, "volume", "ls", "--all-nodes", "-q").stdout)
+    time.sleep(2)  # a write that ties is reported within this time
+
+    lab.run("kill", 2, "all")
+    died = time.monotonic()
+    for port in range(8001, 8005):
+        wait_for(f"an answer on port {port}", lambda: lab.get(1, port, seconds=1) == "hello\n", 30)
+    print(f"all sites answer after {time.monotonic() - died:.1f} s")
+    assert time.monotonic() - died < 10
+
+    tasks = {task["ID"] for name in ("nginx_web", "both_web") for task in lab.running(name)}
+    lab.run("start", 2)
+    wait_for("the end of the old tasks", lambda: not lab.api("GET", "/containers/json", node=2), 60)
+    wait_for("no problems", lambda: not lab.api("GET", "/problems")["Problems"], 30)
+    time.sleep(3)  # the node removes unwritten volumes
+    assert tasks == {task["ID"] for name in ("nginx_web", "both_web") for task in lab.running(name)}
+    for volume, path in ("nginx.logs", "files/access.log"), ("both.", "files/logs/access.log"):
+        [found] = [v for v in lab.api("GET", "/volumes", node=2)["Volumes"] if v["Name"].startswith(volume)]
+        assert pathlib.Path(found["Mountpoint"], path).read_text() == "GET\n"

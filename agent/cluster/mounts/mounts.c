@@ -150,7 +150,8 @@ static void list_project_volume(struct task_mounts *m, struct place *p)
     p->removable = m->had_session && !p->in_use && !v->standalone && !awaits_task &&
                    local_volume_is_removable(m->o.volumes, p->volume);
     /* inotify can miss a write, so only a search that begins now may lead to the removal. */
-    if (p->removable && (!was_removable || (p->job == NULL && p->content == MOUNT_CONTENT(EMPTY))))
+    if (p->removable &&
+        (!was_removable || (p->job == NULL && p->content == MOUNT_CONTENT(EMPTY) && !p->has_logs)))
         scanner_renew(p);
 }
 
@@ -321,7 +322,7 @@ static void remove_unwritten_volumes(struct task_mounts *m)
             p->removable ? local_volume_find(m->o.volumes, p->volume) : NULL;
 
         if (v != NULL && v->identity != NULL && v->identity->imported_ns == p->imported_ns &&
-            p->examined && p->job == NULL && p->content == MOUNT_CONTENT(EMPTY))
+            p->examined && p->job == NULL && p->content == MOUNT_CONTENT(EMPTY) && !p->has_logs)
             local_volume_remove_unwritten(m->o.volumes, v);
     }
 }

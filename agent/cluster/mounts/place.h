@@ -29,6 +29,7 @@ struct place {
 
     /* For a named project volume, which also uses @tasks and @listed_tasks: */
     bool of_project;
+    bool has_logs;          /* which @content leaves out; see project_compare() */
     bool had_task;          /* since the start of swarmd */
     uint64_t first_seen_ms; /* loop time */
     bool in_use;

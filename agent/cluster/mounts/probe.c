@@ -16,6 +16,7 @@
 #include "common/base/map.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
+#include "common/rules/service/bytecode.h"
 #include "common/rules/service/container_path.h"
 
 #define REMOTE_MAX       32
@@ -129,9 +130,12 @@ static bool is_remote(const char *path)
 typedef Swarm__V1__MountContent entry_fn(struct mount_probe *p, int dir, const struct dirent *e,
                                          unsigned depth);
 
-static bool is_ignored(const char *name, unsigned depth)
+static bool is_ignored(const struct dirent *e, unsigned depth)
 {
+    const char *name = e->d_name;
+
     return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
+           (e->d_type != DT_REG && strcmp(name, SW_BYTECODE_DIRECTORY) == 0) ||
            (depth == 0 && (strcmp(name, "lost+found") == 0 || strcmp(name, STAGING) == 0));
 }
 
@@ -162,7 +166,7 @@ static Swarm__V1__MountContent search(struct mount_probe *p, int fd, unsigned de
         e = readdir(d);
         if (e == NULL && errno == 0)
             break;
-        if (e != NULL && is_ignored(e->d_name, depth))
+        if (e != NULL && is_ignored(e, depth))
             continue;
         if (e == NULL || p->entries == p->max_entries) {
             result = MOUNT_CONTENT(UNKNOWN);
@@ -200,7 +204,7 @@ void mount_probe_named(struct mount_probe *p)
         p->content = MOUNT_CONTENT(UNKNOWN);
     /* In this order, because the first update may begin at any time. It creates the records first. */
     if (p->content == MOUNT_CONTENT(HAS_DATA) && project_has_records(p->path))
-        p->content = project_compare(p->path, &p->entries);
+        p->content = project_compare(p->path, &p->entries, &p->has_logs);
 }
 
 /* ---- paths of the host ----------------------------------------------------------------------- */
@@ -250,7 +254,7 @@ static bool add_directory(struct mount_probe *p, int fd, const struct stat *dir,
             complete = errno == 0;
             break;
         }
-        if (is_ignored(e->d_name, depth))
+        if (is_ignored(e, depth))
             continue;
         complete = p->entries++ < p->max_entries &&
                    fstatat(fd, e->d_name, &st, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT) == 0;

@@ -27,18 +27,19 @@ struct mount_probe {
     Swarm__V1__MountContent content;
     bool remote;
     bool is_file;
+    bool has_logs;  /* see project_compare() */
     size_t entries; /* that were read */
     bool has_checksum;
     uint64_t checksum;
 };
 
-/** mount_probe_named() - any entry counts as data, except sockets, FIFOs, "lost+found" and the unchanged files of a Compose project. */
+/** mount_probe_named() - any entry counts as data, except sockets, FIFOs, "lost+found", Python's bytecode and the unchanged files of a Compose project. */
 void mount_probe_named(struct mount_probe *p);
 /** mount_probe_host_path() - as for a directory, but it may also be a file or a device. A path on a network file
  * system is only reported as remote.
  *
  * The checksum covers the name, mode, size, mtime and ctime of each file, and the name of each empty directory. It
- * leaves out sockets, FIFOs and empty mount points. There is none after an error, beyond a limit, or if another
+ * leaves out sockets, FIFOs, bytecode and empty mount points. There is none after an error, beyond a limit, or if another
  * file system is mounted below the path. */
 void mount_probe_host_path(struct mount_probe *p);
 /** mount_probe_slot() - only a file or a symbolic link counts that was not just copied from the image. */

@@ -150,6 +150,7 @@ static void use_result(const struct scanner *s, struct place *p, const struct mo
         p->content = result->content;
     p->remote = result->remote;
     p->is_file = result->is_file;
+    p->has_logs = result->has_logs;
     p->incomplete = result->content == MOUNT_CONTENT(UNKNOWN) && !result->remote;
     p->examined = !p->outdated;
     p->pending_ms = 0;

@@ -21,9 +21,13 @@
 #define BYTES_MAX   ((int64_t)64 << 20)
 #define DEPTH_MAX   32
 
+static constexpr unsigned ENTRIES_SEARCHED = 256;
+static constexpr int FOUND = 1;
+
 struct walk {
     struct sw_strs paths;
     struct sw_map hidden; /* the keys are those of @paths: a higher layer has replaced them */
+    bool ends_at_file;    /* with FOUND, and nothing is added to @sum */
     unsigned entries;
     int64_t bytes;
     uint64_t sum;
@@ -80,8 +84,11 @@ static int add_entry(void *arg, int dir, const char *name)
         return 0;
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return -errno;
+    if (w->ends_at_file && S_ISREG(st.st_mode) && st.st_size > 0)
+        return FOUND;
     w->bytes += S_ISREG(st.st_mode) ? st.st_size : 0;
-    if (++w->entries > ENTRIES_MAX || w->bytes > BYTES_MAX || d->depth == DEPTH_MAX)
+    if (++w->entries > (w->ends_at_file ? ENTRIES_SEARCHED : ENTRIES_MAX) || w->bytes > BYTES_MAX ||
+        d->depth == DEPTH_MAX)
         return -E2BIG;
     if (S_ISDIR(st.st_mode)) {
         SW_CLEANUP(sw_close_ptr)
@@ -90,7 +97,7 @@ static int add_entry(void *arg, int dir, const char *name)
         return fd < 0 ? -errno : add_directory(w, fd, path, d->depth + 1);
     }
     hide(w, path);
-    return S_ISREG(st.st_mode) || S_ISLNK(st.st_mode)
+    return !w->ends_at_file && (S_ISREG(st.st_mode) || S_ISLNK(st.st_mode))
                ? add_file(w, dir, name, path, S_ISLNK(st.st_mode))
                : 0;
 }
@@ -107,12 +114,12 @@ static int add_directory(struct walk *w, int fd, const char *path, unsigned dept
     return r;
 }
 
-bool image_files_checksum(const struct sw_strs *layers, const char *path, uint64_t *out)
+/* Return: 0; FOUND; -errno. */
+static int add_layers(struct walk *w, const struct sw_strs *layers, const char *path)
 {
-    struct walk w = { 0 };
     int r = 0;
 
-    for (size_t i = layers->n; r == 0 && i-- > 0 && sw_strmap_get(&w.hidden, "") == NULL;) {
+    for (size_t i = layers->n; r == 0 && i-- > 0 && sw_strmap_get(&w->hidden, "") == NULL;) {
         SW_CLEANUP(sw_close_ptr) int root = open(layers->v[i], O_PATH | O_DIRECTORY | O_CLOEXEC);
         SW_CLEANUP(sw_close_ptr)
         int dir = root >= 0 ? inroot_open(root, path, O_RDONLY | O_DIRECTORY, 0) : -1;
@@ -120,11 +127,24 @@ bool image_files_checksum(const struct sw_strs *layers, const char *path, uint64
         if (root < 0)
             r = -errno;
         else if (dir >= 0)
-            r = add_directory(&w, dir, "", 0);
+            r = add_directory(w, dir, "", 0);
     }
-    sw_map_fini(&w.hidden);
-    sw_strs_fini(&w.paths);
-    if (r == 0)
-        *out = w.sum;
-    return r == 0;
+    sw_map_fini(&w->hidden);
+    sw_strs_fini(&w->paths);
+    return r;
+}
+
+bool image_files_checksum(const struct sw_strs *layers, const char *path, uint64_t *out)
+{
+    struct walk w = { 0 };
+
+    if (add_layers(&w, layers, path) != 0)
+        return false;
+    *out = w.sum;
+    return true;
+}
+
+bool image_files_exist(const struct sw_strs *layers, const char *path)
+{
+    return add_layers(&(struct walk){ .ends_at_file = true }, layers, path) == FOUND;
 }

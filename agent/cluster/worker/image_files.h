@@ -16,5 +16,8 @@
  *
  * Return: false after an error, or beyond 10,000 entries or 64 MiB. */
 bool image_files_checksum(const struct sw_strs *layers, const char *path, uint64_t *out);
+/** image_files_exist() - true if one of those files is not empty. It reads no content and at most 256 entries, so the loop
+ * may call it. False after an error, or if that limit is reached first. */
+bool image_files_exist(const struct sw_strs *layers, const char *path);
 
 #endif

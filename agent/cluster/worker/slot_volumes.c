@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "agent/cluster/worker/image_files.h"
+#include "agent/cluster/worker/translate.h"
 #include "agent/cluster/worker/unit.h"
 #include "agent/volume/local.h"
 #include "agent/volume/need.h"
@@ -89,24 +90,58 @@ static void add(struct unit *u, const char *target, const char *path, bool from_
     s->named = mount_of(u, s) != NULL && mount_of(u, s)->source[0] != '\0';
 }
 
-static struct sw_label service_label(const void *task, size_t i)
+static bool applies(const struct unit *u, const struct sw_labels *labels,
+                    const struct worker_slot_volume *s)
 {
-    const Swarm__V1__Label *l = ((const Swarm__V1__AssignedTask *)task)->service_labels[i];
-
-    return (struct sw_label){ l->key, l->value };
+    if (!sw_slot_volume_applies(labels, s->target))
+        return false;
+    if (s->is_kept || (s->image_has_files && sw_mount_follows_image(labels, s->target)))
+        return s->named || (!has_started(u) && local_volume_find(volumes_of(u), s->name) != NULL);
+    return true;
 }
 
 /* The labels of a service can change while its tasks run. */
 static void apply_labels(struct unit *u)
 {
-    const Swarm__V1__AssignedTask *t = task_assigned(u->task);
-    const struct sw_labels labels = { .n = t->n_service_labels, .at = service_label, .source = t };
+    const struct sw_labels labels = translate_labels(task_assigned(u->task));
 
     for (struct worker_slot_volume *s = u->slots.v; s != NULL && s < u->slots.v + u->slots.n; s++) {
-        s->applies = sw_slot_volume_applies(&labels, s->target);
+        s->applies = applies(u, &labels, s);
         if (s->applies && s->from_image)
             task_add_image_volume(u->task, s->target);
     }
+}
+
+/* @n_mounts: those of the container that are from the specification. */
+static void add_kept(struct unit *u, size_t n_mounts)
+{
+    const Swarm__V1__AssignedTask *t = task_assigned(u->task);
+    const Swarm__V1__ContainerSpec *c = unit_info(u).spec->container;
+
+    for (size_t i = 0; i < t->n_kept_paths; i++) {
+        const char *path = t->kept_paths[i];
+        bool hidden = path[0] != '/';
+
+        for (size_t k = 0; k < n_mounts; k++)
+            hidden |= sw_container_path_equal(c->mounts[k]->target, path) ||
+                      sw_container_path_equal(unit_container(u)->mounts[k]->target, path);
+        for (size_t k = 0; k < u->slots.n; k++)
+            hidden |= sw_container_path_equal(u->slots.v[k].path, path);
+        if (hidden)
+            continue;
+        add(u, path, path, true);
+        u->slots.v[u->slots.n - 1].is_kept = true;
+    }
+}
+
+static void find_image_files(struct unit *u, const struct image_config *image)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs layers = { 0 };
+
+    for (size_t i = 0; u->slots.n > 0 && i < image->n_lower; i++)
+        sw_strs_add(&layers, image->lower[i]);
+    for (size_t i = 0; i < u->slots.n; i++)
+        u->slots.v[i].image_has_files = image_files_exist(&layers, u->slots.v[i].path);
 }
 
 /* @image: NULL if it has been removed. */
@@ -140,6 +175,9 @@ static void list(struct unit *u, const struct image_config *image)
         if (!hidden)
             add(u, image->volumes[i], image->volumes[i], true);
     }
+    if (image != NULL)
+        find_image_files(u, image);
+    add_kept(u, n_mounts);
     apply_labels(u);
 }
 

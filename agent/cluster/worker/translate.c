@@ -73,6 +73,18 @@ const char *translate_label(const Swarm__V1__AssignedTask *t, const char *key)
     return label_list_get(t->n_service_labels, t->service_labels, key);
 }
 
+static struct sw_label service_label(const void *task, size_t i)
+{
+    const Swarm__V1__Label *l = ((const Swarm__V1__AssignedTask *)task)->service_labels[i];
+
+    return (struct sw_label){ l->key, l->value };
+}
+
+struct sw_labels translate_labels(const Swarm__V1__AssignedTask *t)
+{
+    return (struct sw_labels){ .n = t->n_service_labels, .at = service_label, .source = t };
+}
+
 int64_t translate_setting(const Swarm__V1__AssignedTask *t, const char *key)
 {
     return sw_setting_value(key, translate_label(t, key));

@@ -4,6 +4,7 @@
 #define SWARM_AGENT_CLUSTER_WORKER_TRANSLATE_H
 
 #include "agent/cluster/worker/template.h"
+#include "common/rules/settings/settings.h"
 #include "swarm/v1/container.pb-c.h"
 
 #define TRANSLATE_OWNER "task" /* ContainerConfig.owner; ContainerConfig.key is the task's key */
@@ -22,5 +23,7 @@
 int64_t translate_setting(const Swarm__V1__AssignedTask *t, const char *key);
 /** translate_label() - the value of a label of the task's service. Borrowed; NULL if it has none. */
 const char *translate_label(const Swarm__V1__AssignedTask *t, const char *key);
+/** translate_labels() - all of them. They are borrowed from @t. */
+struct sw_labels translate_labels(const Swarm__V1__AssignedTask *t);
 
 #endif

@@ -22,6 +22,7 @@
 #include "common/log/log.h"
 #include "common/rules/label.h"
 #include "common/rules/service/project_labels.h"
+#include "common/rules/service/volume.h"
 #include "proto/label_list.h"
 #include "proto/pb.h"
 
@@ -274,6 +275,8 @@ static void on_job_done(void *arg, void *data, const struct sw_err *failed)
 static int start_job(void *arg, const struct container_spec *spec, struct sw_err *err)
 {
     struct installation *in = arg;
+    const struct sw_labels labels = translate_labels(task_assigned(in->u->task));
+    const char *target = unit_container(in->u)->mounts[in->index]->target;
     struct sw_work_ops ops = { .work = project_job_run,
                                .done = on_job_done,
                                .free = project_job_free,
@@ -287,6 +290,8 @@ static int start_job(void *arg, const struct container_spec *spec, struct sw_err
                                &in->job->update.uid, &in->job->update.gid);
     in->job->update.version = version_of(in->u, in->index);
     in->job->update.is_outdated = !decides(task_assigned(in->u->task), in->index);
+    in->job->update.is_for_logs =
+        !sw_mount_is_data(&labels, target) && sw_mount_use(&labels, target) != SW_MOUNT_DISPOSABLE;
     add_peers(in, true, &in->job->update.peers);
     in->job->update.n_own_peers = in->job->update.peers.n;
     add_peers(in, false, &in->job->update.peers);

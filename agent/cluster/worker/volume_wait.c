@@ -116,7 +116,7 @@ void volume_wait_add(struct unit *u, const Swarm__V1__ContainerConfig *spec)
             sw_strs_take(&names, name_of(u, c->mounts[i]));
     }
     for (size_t i = 0; i < u->slots.n; i++) {
-        if (u->slots.v[i].applies && !u->slots.v[i].named)
+        if ((u->slots.v[i].applies || u->slots.v[i].is_kept) && !u->slots.v[i].named)
             sw_strs_add(&names, u->slots.v[i].name);
     }
     if (names.n == 0)

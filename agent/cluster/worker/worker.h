@@ -146,6 +146,9 @@ struct worker_slot_volume {
     bool named;   /* the container has a named volume there */
     /* Private to the folder: */
     bool from_image;
+    bool
+        is_kept; /* only an earlier image had the VOLUME, so nothing is mounted unless the named volume exists */
+    bool image_has_files;
     bool warned;
     int64_t created_ns;   /* of the named volume that the sandbox has; 0: not known */
     char image_files[17]; /* their checksum; "": not known */

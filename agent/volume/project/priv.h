@@ -151,8 +151,10 @@ bool project_same_content(const Swarm__V1__ProjectEntry *a, const Swarm__V1__Pro
 /* ---- compare.c ---- */
 
 /** project_volume_compare() - as project_compare(). */
-Swarm__V1__MountContent project_volume_compare(const struct project_volume *v, size_t *entries);
-/** project_file_is_changed() - whether tasks have created, changed or deleted @f, which is at @path, or anything below it. */
+Swarm__V1__MountContent project_volume_compare(const struct project_volume *v, size_t *entries,
+                                               bool *has_logs);
+/** project_file_is_changed() - whether tasks have created, changed or deleted @f, which is at @path, or anything below it.
+ * Bytecode does not count. */
 bool project_file_is_changed(const struct project_volume *v, const char *path,
                              const struct project_file *f);
 

@@ -30,6 +30,7 @@ struct project_update {    /* owns its members; release with project_update_fini
     uint32_t uid, gid; /* of new files */
     bool is_root;      /* the container starts as root, although @uid may be another user */
     bool read_only;
+    bool is_for_logs; /* what the task writes there is not data */
     bool is_outdated; /* other archives decide the files; see rule 11 of the README */
     bool check_only;  /* only fill @conflicts, ignoring permissions; @archive may be a listing */
     atomic_bool canceled; /* may be set by another thread */
@@ -56,8 +57,10 @@ void project_update_fini(struct project_update *u);
 /** project_has_records() - whether project_update() has been used on the directory @volume. */
 bool project_has_records(const char *volume);
 /** project_compare() - MOUNT_EMPTY if the directory @volume has exactly the project's files, apart from
- * owners, modes, sockets, FIFOs and mount points. @entries is increased by the number that were read. */
-Swarm__V1__MountContent project_compare(const char *volume, size_t *entries);
+ * owners, modes, sockets, FIFOs, mount points, Python's bytecode and the subpaths that are mounted for logs.
+ * @entries:  increased by the number that were read
+ * @has_logs: set if tasks have changed such a subpath, so that the volume must not be deleted */
+Swarm__V1__MountContent project_compare(const char *volume, size_t *entries, bool *has_logs);
 
 /** project_mark_as_content() - the new, empty volume @root is to get the content of a mounted directory, which may consist of
  * an entry named SW_PROJECT_ROOT. An export with records is still recognized. Return: 0; -errno. */

@@ -25,6 +25,7 @@
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/crypto/secret.h"
+#include "common/rules/service/bytecode.h"
 #include "common/rules/service/container_path.h"
 #include "proto/pb.h"
 
@@ -143,10 +144,12 @@ static int children_first(const void *a, const void *b)
 static bool has_data(struct update *x)
 {
     size_t entries = 0;
+    bool has_logs = false;
 
     if (!x->compared)
-        x->has_data =
-            project_volume_compare(&x->v, &entries) != SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY;
+        x->has_data = project_volume_compare(&x->v, &entries, &has_logs) !=
+                          SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY ||
+                      has_logs;
     x->compared = true;
     return x->has_data;
 }
@@ -551,6 +554,12 @@ static int keep_journals(struct update *x, int dir, const char *path, const stru
     return r;
 }
 
+/* Python compiles a file again that the project has sent with other bytecode. */
+static bool is_bytecode(const struct project_file *f, const Swarm__V1__ProjectEntry *base)
+{
+    return base->mode != 0 && S_ISREG(f->st.st_mode) && sw_path_is_in_bytecode(base->path);
+}
+
 static int delete_entry(struct update *x, const Swarm__V1__ProjectEntry *base)
 {
     SW_CLEANUP(sw_close_ptr) int dir = open_parent(x, base->path);
@@ -562,7 +571,7 @@ static int delete_entry(struct update *x, const Swarm__V1__ProjectEntry *base)
     r = dir < 0 ? dir : keep_journals(x, dir, base->path, &f);
     if (r < 0)
         return r;
-    if (!S_ISDIR(base->mode) &&
+    if (!S_ISDIR(base->mode) && !is_bytecode(&f, base) &&
         (!project_file_matches(&f, base) || sw_strs_has(&x->replaced, base->path)))
         return keep_aside(x, dir, base->path);
     if (!S_ISDIR(base->mode) && base->untracked && x->keeps_untracked)
@@ -641,7 +650,8 @@ static int make_room(struct update *x, int dir, const struct project_file *f,
 
     if (r < 0 || f->st.st_mode == 0)
         return r;
-    if ((!is_mount_point && !project_file_matches(f, base)) || sw_strs_has(&x->replaced, e->path))
+    if ((!is_mount_point && !is_bytecode(f, base) && !project_file_matches(f, base)) ||
+        sw_strs_has(&x->replaced, e->path))
         return keep_aside(x, dir, e->path);
     if (S_ISREG(base->mode) && S_ISREG(e->mode) && strcmp(e->path, x->u->subpath) == 0)
         return swap_previous(x, dir, base, e);
@@ -731,6 +741,36 @@ static int commit(struct update *x)
     return r < 0 ? r : each_change(x, put_unless_placed);
 }
 
+/* Adds the subpath to the manifest if the task can write to it. For the root, the leader knows what it holds.
+ * Return: true if that has changed the manifest. */
+static bool note_use(struct update *x)
+{
+    Swarm__V1__ProjectManifest *m = x->v.manifest;
+    char ***paths = x->u->is_for_logs ? &m->log_paths : &m->data_paths;
+    size_t *n = x->u->is_for_logs ? &m->n_log_paths : &m->n_data_paths;
+
+    if (x->u->read_only || strcmp(x->u->subpath, SW_PROJECT_ROOT) == 0)
+        return false;
+    for (size_t i = 0; i < *n; i++) {
+        if (strcmp((*paths)[i], x->u->subpath) == 0)
+            return false;
+    }
+    pb_add(n, paths, sw_strdup(x->u->subpath));
+    return true;
+}
+
+/* If that fails, the next task tries again. */
+static void save_use(struct update *x)
+{
+    SW_CLEANUP(sw_close_ptr) int records = -1;
+
+    if (!note_use(x))
+        return;
+    records = project_open_dir(x->v.root, SW_PROJECT_RECORDS);
+    if (records >= 0)
+        (void)project_manifest_save(&x->v, records);
+}
+
 static int record(struct update *x)
 {
     Swarm__V1__ProjectManifest *m = x->v.manifest;
@@ -747,6 +787,7 @@ static int record(struct update *x)
         if (!project_manifest_has_mount_point(&x->v, points->v[i]))
             pb_add(&m->n_mount_points, &m->mount_points, sw_strdup(points->v[i]));
     }
+    (void)note_use(x);
     for (size_t i = 0; i < x->replaced.n; i++) {
         SW_CLEANUP(sw_free_ptr) char *permission = project_permission_name(x->replaced.v[i]);
 
@@ -850,6 +891,7 @@ int project_update(struct project_update *u, struct sw_err *err)
     if (keeps_files && suits_container(&x)) {
         /* A full disk must not prevent the start. The file stays in the records, and counts as data. */
         (void)keep_written_previous(&x);
+        save_use(&x);
         return 0;
     }
     keeps_files &= u->is_outdated; /* without a plan, only mount points and owners change */

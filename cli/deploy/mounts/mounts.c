@@ -3,6 +3,7 @@
 
 #include "cli/client/concurrent/prefetch.h"
 #include "cli/deploy/data/copy.h"
+#include "cli/deploy/mounts/built.h"
 #include "cli/project/archive.h"
 #include "cli/render/escape.h"
 
@@ -134,6 +135,7 @@ int mounts_place(const struct deploy_source *source, const struct deploy_cluster
         project_read_git(plan, &choices->upload, choices->links, &m->git, err) < 0)
         return err->code;
     project_plan_apply(plan, cluster->services, m->copies);
+    built_label_mounts(m);
     imports_relate(source, plan, imports);
     add_inactive_writable(source, plan);
     for (size_t i = 0; i < plan->notes.n; i++)

@@ -132,40 +132,19 @@ static const char *declared_use(const json_t *spec, const char *target)
     return "";
 }
 
-/* As in [".:/app", "/app/vendor"]. A volume that is kept would hide the result of later builds. */
-static bool exposes_built_files(const struct deploy_plan *p, const json_t *spec, json_t *relative,
-                                const char *target)
-{
-    const json_t *place;
-    const char *outer;
-
-    json_object_foreach(relative, outer, place)
-    {
-        if (sw_container_path_contains(outer, target) &&
-            source_builds(p->source, js_str(spec, "Name")))
-            return true;
-    }
-    return false;
-}
-
-static void adapt_sourceless(const struct deploy_plan *p, json_t *spec, json_t *relative,
-                             json_t *mount, const json_t *old)
+static void adapt_sourceless(const struct deploy_plan *p, const json_t *spec, json_t *mount,
+                             const json_t *old)
 {
     const char *target = js_str(mount, "Target");
     SW_CLEANUP(sw_free_ptr)
     char *prefix = project_volume_name(js_str(spec, "Name"), target + (*target == '/'));
     SW_CLEANUP(sw_free_ptr) char *name = cli_printf("%s.{{.Task.Slot}}", prefix);
-    SW_CLEANUP(sw_free_ptr) char *label = cli_printf(SW_LABEL_MOUNT "%s", target);
     const char *use = declared_use(spec, target);
 
     /* Release 1.9 wrote the name into the mount, and its removal would replace the tasks. */
     if (js_is(old, "Source", name) && strcmp(use, "disposable") != 0) {
         js_set_str(mount, "Source", name);
         js_put(js_obj(mount, "VolumeOptions.Labels"), STACK_LABEL, p->command->stack);
-    } else if (*use == '\0' && *js_str(mount, "Source") == '\0' && !js_bool(mount, "ReadOnly") &&
-               !text_suffix(target, "/node_modules") &&
-               exposes_built_files(p, spec, relative, target)) {
-        js_put(js_obj(spec, "Labels"), label, "disposable");
     }
 }
 
@@ -183,7 +162,7 @@ void plan_adapt_mounts(struct deploy_plan *p, json_t *spec, json_t *relative)
             create_host_path(p, spec, mount, old);
         /* Named volumes and project mounts have options. */
         else if (js_is(mount, "Type", "volume") && js_get(mount, "VolumeOptions") == NULL)
-            adapt_sourceless(p, spec, relative, mount, old);
+            adapt_sourceless(p, spec, mount, old);
         /* "stack deploy" keeps a trailing slash, and its removal would replace the tasks. */
         if (old != NULL && js_is(old, "Source", js_str(mount, "Source")) &&
             js_get(mount, "VolumeOptions.Subpath") == NULL)
@@ -201,7 +180,7 @@ bool plan_may_write_data(const json_t *spec)
         const char *source = js_str(mount, "Source");
         const char *target = js_str(mount, "Target");
         const bool is_of_task =
-            *source == '\0' && (text_suffix(target, "/node_modules") ||
+            *source == '\0' && (sw_mount_is_node_modules(target) ||
                                 strcmp(declared_use(spec, target), "disposable") == 0);
 
         if (js_is(mount, "Type", "bind")

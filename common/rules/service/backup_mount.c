@@ -8,7 +8,6 @@
 #include "common/base/buf.h"
 #include "common/base/parse.h"
 #include "common/rules/service/backup.h"
-#include "common/rules/service/container_path.h"
 #include "common/rules/service/volume.h"
 
 #define PREFIX           "swarm-"
@@ -17,15 +16,6 @@
 #define READABLE_MAX     140 /* a restore adds suffixes, and a volume's name has 200 characters */
 #define PLAIN            "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 
-static bool has_mount_label(const struct sw_labels *l, const char *target)
-{
-    for (size_t i = 0; i < l->n; i++) {
-        if (sw_mount_label_is_for(l->at(l->source, i).key, target))
-            return true;
-    }
-    return false;
-}
-
 /* The label for one path overrules swarm.backup=off for all of them. */
 enum sw_folder_backup sw_folder_backup(const struct sw_labels *l, const char *target,
                                        const char *mode)
@@ -33,7 +23,7 @@ enum sw_folder_backup sw_folder_backup(const struct sw_labels *l, const char *ta
     if (sw_mount_asks_for_backup(l, target))
         return SW_FOLDER_BACKUP_DECLARED;
     return sw_mount_use(l, target) != SW_MOUNT_DATA || sw_backup_mode(mode) == SW_BACKUP_OFF ||
-                   (sw_container_path_is_temporary(target) && !has_mount_label(l, target))
+                   !sw_unnamed_mount_is_data(l, target)
                ? SW_FOLDER_BACKUP_OFF
                : SW_FOLDER_BACKUP_IF_WRITTEN;
 }

@@ -29,7 +29,7 @@ bool sw_container_path_equal(const char *a, const char *b)
 
 bool sw_container_path_is_temporary(const char *path)
 {
-    static const char *const trees[] = { "/run",     "/tmp",     "/var/cache", "/var/lock",
+    static const char *const trees[] = { "/run",     "/tmp",     "/var/lock",
                                          "/var/log", "/var/run", "/var/tmp" };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(trees); i++) {

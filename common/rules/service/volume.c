@@ -7,11 +7,13 @@
 #include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/rules/service/backup_mount.h"
+#include "common/rules/service/container_path.h"
 
 #define DAY_NS      (SW_NS_PER_S * 86400)
 #define LOST_MAX_NS (DAY_NS * 366)
 
-#define MOUNT_BACKUP (SW_MOUNT_SHARED + 1) /* the label's last choice */
+/* The label's further choices, and its absence. All are SW_MOUNT_DATA. */
+enum : int64_t { MOUNT_BACKUP = SW_MOUNT_SHARED + 1, MOUNT_IMAGE, MOUNT_UNDECLARED };
 
 /* Go's syntax, which has no days. */
 static bool parse_hours(const char *value, int64_t *ns)
@@ -116,14 +118,44 @@ static int64_t mount_choice(const struct sw_labels *l, const char *target)
         if (sw_mount_label_is_for(label.key, target))
             return sw_setting_value(label.key, label.value);
     }
-    return SW_MOUNT_DATA;
+    return MOUNT_UNDECLARED;
 }
 
 enum sw_mount_use sw_mount_use(const struct sw_labels *l, const char *target)
 {
     const int64_t choice = mount_choice(l, target);
 
-    return choice == MOUNT_BACKUP ? SW_MOUNT_DATA : (enum sw_mount_use)choice;
+    return choice >= MOUNT_BACKUP ? SW_MOUNT_DATA : (enum sw_mount_use)choice;
+}
+
+bool sw_mount_is_data(const struct sw_labels *l, const char *target)
+{
+    const int64_t choice = mount_choice(l, target);
+
+    return choice == MOUNT_UNDECLARED ? !sw_container_path_contains("/var/log", target)
+                                      : choice != SW_MOUNT_DISPOSABLE;
+}
+
+bool sw_unnamed_mount_is_data(const struct sw_labels *l, const char *target)
+{
+    const int64_t choice = mount_choice(l, target);
+
+    return choice == MOUNT_UNDECLARED ? !sw_container_path_is_temporary(target)
+                                      : choice != SW_MOUNT_DISPOSABLE;
+}
+
+bool sw_mount_follows_image(const struct sw_labels *l, const char *target)
+{
+    return mount_choice(l, target) == MOUNT_IMAGE;
+}
+
+bool sw_mount_is_node_modules(const char *target)
+{
+    static constexpr char name[] = "/node_modules";
+    constexpr size_t n = sizeof(name) - 1;
+    const size_t len = path_len(target);
+
+    return len >= n && memcmp(target + len - n, name, n) == 0;
 }
 
 bool sw_mount_asks_for_backup(const struct sw_labels *l, const char *target)

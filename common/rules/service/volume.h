@@ -36,6 +36,17 @@ enum sw_mount_use {                      /* in the order of the label's choices 
 /** sw_mount_use() - what @l declares for the mount at @target. Trailing slashes do not count. The
  * time is proportional to the labels. */
 enum sw_mount_use sw_mount_use(const struct sw_labels *l, const char *target);
+/** sw_mount_is_data() - false if the mount at @target, of any kind, is declared disposable, or is at or below /var/log
+ * and has no label. It then ties no task and causes no refusal. Only a disposable one may be deleted. */
+bool sw_mount_is_data(const struct sw_labels *l, const char *target);
+/** sw_unnamed_mount_is_data() - likewise for a path of the host, a mount without a source or an image's VOLUME. Without a
+ * label, these are not data at any temporary path, such as /tmp. */
+bool sw_unnamed_mount_is_data(const struct sw_labels *l, const char *target);
+/** sw_mount_follows_image() - true if @l has swarm.mount.PATH=image for @target. If the image has files there, each task
+ * gets them anew. For sw_mount_use(), that value means data. */
+bool sw_mount_follows_image(const struct sw_labels *l, const char *target);
+/** sw_mount_is_node_modules() - true if that is the last component of @target. Such a mount always follows the image. */
+bool sw_mount_is_node_modules(const char *target);
 /** sw_mount_label_is_for() - true if @key is that of the label for the mount at @target. */
 bool sw_mount_label_is_for(const char *key, const char *target);
 /** sw_mount_label_check() - the check of the label's row; @l is unused. Return: 0; SW_E_INVALID. */

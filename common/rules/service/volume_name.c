@@ -41,13 +41,7 @@ static size_t trimmed_len(const char *path)
 
 bool sw_slot_volume_applies(const struct sw_labels *labels, const char *target)
 {
-    /* A volume that is kept would hide the packages of later builds. */
-    static const char packages[] = "/node_modules";
-    const size_t n = sizeof(packages) - 1;
-    const size_t len = trimmed_len(target);
-
-    return !(len >= n && memcmp(target + len - n, packages, n) == 0) &&
-           !sw_container_path_is_temporary(target) && !sw_container_path_contains("/dev", target) &&
+    return !sw_mount_is_node_modules(target) && !sw_container_path_contains("/dev", target) &&
            sw_mount_use(labels, target) != SW_MOUNT_DISPOSABLE;
 }
 

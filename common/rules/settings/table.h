@@ -117,7 +117,7 @@
           "Run all tasks on the node that has these local volumes", SERVICE)                       \
     LABEL("swarm.mount.*", CHOICE, NULL,                                                           \
           "Declare what the mount holds whose path in the container ends the key",                 \
-          SERVICE, CHOICES("data", "disposable", "shared", "backup"), ANY_CASE,                    \
+          SERVICE, CHOICES("data", "disposable", "shared", "backup", "image"), ANY_CASE,           \
           .check = sw_mount_label_check)                                                           \
     /* backups */                                                                                  \
     LABEL("swarm.backup", CHOICE, "on",                                                            \

@@ -29,7 +29,7 @@ static bool is_for_data(const Swarm__V1__Mount *m, const struct sw_labels *label
     const enum data_mount_kind kind = data_mount_kind(m);
 
     return !m->read_only && kind != DATA_MOUNT_NONE && kind != DATA_MOUNT_ANONYMOUS &&
-           !sw_container_path_is_temporary(m->target) &&
+           sw_unnamed_mount_is_data(labels, m->target) &&
            sw_mount_use(labels, m->target) == SW_MOUNT_DATA;
 }
 
@@ -56,8 +56,8 @@ static const Swarm__V1__Mount *mount_meant_for(const Swarm__V1__ServiceSpec *spe
     const struct sw_labels labels = service_labels(spec);
     const Swarm__V1__Mount *beside = NULL;
 
-    if (!sw_slot_volume_applies(&labels, path) || local_volume_has_mount_at(c, path) ||
-        sw_mount_use(&labels, path) != SW_MOUNT_DATA)
+    if (!sw_slot_volume_applies(&labels, path) || !sw_unnamed_mount_is_data(&labels, path) ||
+        local_volume_has_mount_at(c, path) || sw_mount_use(&labels, path) != SW_MOUNT_DATA)
         return NULL;
     for (size_t i = 0; i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];

@@ -8,6 +8,7 @@
 #include "common/rules/label.h"
 #include "common/rules/limit.h"
 #include "common/rules/service/backup_mount.h"
+#include "common/rules/service/container_path.h"
 #include "common/rules/service/cron.h"
 #include "common/rules/service/exclusive.h"
 #include "common/rules/service/volume.h"
@@ -93,6 +94,7 @@ static const char *mount_label_mistake(const Swarm__V1__ServiceSpec *spec, const
     const Swarm__V1__ContainerSpec *c = spec->task->container;
     const struct sw_labels labels = service_labels(spec);
     bool is_host_path = false;
+    const char *target;
 
     if (strncmp(key, SW_LABEL_MOUNT "/", strlen(SW_LABEL_MOUNT "/")) != 0 ||
         view_label(spec->annotations, key) == NULL)
@@ -115,8 +117,14 @@ static const char *mount_label_mistake(const Swarm__V1__ServiceSpec *spec, const
     }
     if (is_host_path)
         return "must end with the path in the container, not the one on the host";
+    target = key + strlen(SW_LABEL_MOUNT);
     /* The path may be a VOLUME of the image, and no data is lost if it is not. */
-    if (sw_setting_value(key, view_label(spec->annotations, key)) == SW_MOUNT_DISPOSABLE)
+    if (sw_setting_value(key, view_label(spec->annotations, key)) == SW_MOUNT_DISPOSABLE ||
+        sw_mount_follows_image(&labels, target))
+        return NULL;
+    /* Only the label can make a VOLUME at such a path data. */
+    if (sw_container_path_is_temporary(target) &&
+        sw_setting_value(key, view_label(spec->annotations, key)) == SW_MOUNT_DATA)
         return NULL;
     return "matches no mount; correct the path, mount a volume there, or remove the label";
 }

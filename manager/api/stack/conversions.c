@@ -17,6 +17,7 @@
 #include "manager/view/rollout.h"
 #include "manager/view/slot_mount.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/logs/untied.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
@@ -107,7 +108,8 @@ static void add_slot(struct conversions *p, size_t user, uint64_t slot)
     for (size_t i = 0; i < data.n; i++) {
         struct conversion *c = add_user(p, data.names[i], user);
 
-        c->is_data = true;
+        c->is_data |=
+            !(data.flags[i] & LOCAL_NOT_DATA) && !volume_ties_nothing(p->a->view, c->name);
         c->is_ordinary |= (data.flags[i] & LOCAL_ORDINARY) && !folder_is_name(c->name);
     }
     for (size_t i = 0; i < container->n_mounts; i++) {

@@ -173,7 +173,7 @@ static void check_mounts(const struct check *c)
                 ? strstr(m->source, "{{") != NULL && strstr(m->source, ".Node") != NULL
                 : kind == DATA_MOUNT_EXTERNAL && !move_plan_is_network_mount(m);
 
-        if (is_unknown && folder_mount_use(spec->annotations, m) != SW_MOUNT_DISPOSABLE)
+        if (is_unknown && folder_mount_is_data(spec->annotations, m))
             add_unknown_volume(c, m->source[0] != '\0' ? m->source : m->target);
     }
 }
@@ -208,7 +208,7 @@ static void check_local(const struct check *c, const char *name, unsigned flags,
 
     node = home != NULL ? view_node(v, home->node) : node;
     listed = local_volume_on(node, name);
-    if (folder_is_exempt(node, name))
+    if ((flags & LOCAL_NOT_DATA) || folder_is_exempt(node, name))
         return;
     if (listed != NULL && (listed->mounted || listed->driver[0] != '\0')) {
         add_unknown_volume(c, name); /* a node does not report the driver options */

@@ -57,7 +57,8 @@ static json_t *copy_json(const struct view *v, struct volume_use_index *uses,
     (void)json_object_set_new(j, "Services", services);
     (void)json_object_set_new(j, "InUse", json_boolean(used_ns == now_ns));
     api_put_flag(j, "NoData",
-                 !copy->has_data && (copy->n_users > 0 || is_reported_empty(node, record->name)));
+                 !copy->has_data && ((copy->n_users > 0 && !record->ties_nothing) ||
+                                     is_reported_empty(node, record->name)));
     /* Until a task runs with a restored copy, its stored time is a marker and not a real use. */
     if (used_ns > (volume_restored_is_unused(v, copy) ? (int64_t)copy->used_ns : 0))
         api_set_time(j, "LastUsedAt", (uint64_t)used_ns);

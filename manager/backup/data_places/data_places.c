@@ -18,6 +18,7 @@
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/bound_volume.h"
+#include "manager/volume/logs/untied.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/project.h"
 #include "manager/volume/record.h"
@@ -88,7 +89,8 @@ static struct data_place *place_of(struct node_search *s, const char *key,
 static void add_writer(struct data_place *p, const struct view_service *service, const char *target)
 {
     const struct sw_labels labels = service_labels(service->s->spec);
-    const enum sw_mount_use use = sw_mount_use(&labels, target);
+    const enum sw_mount_use use =
+        sw_mount_is_data(&labels, target) ? sw_mount_use(&labels, target) : SW_MOUNT_DISPOSABLE;
     const enum sw_folder_backup choice = backup_choice_of(service->s->spec, target);
 
     if (p->services.n == 0 || choice > p->choice) {
@@ -128,7 +130,7 @@ static void add_volume(struct node_search *s, const Swarm__V1__NodeVolume *volum
     const bool external = volume->mounted || volume->driver[0] != '\0';
     struct data_place *p;
 
-    if (sw_backup_is_replaced(volume->name) ||
+    if (sw_backup_is_replaced(volume->name) || volume_ties_nothing(s->view, volume->name) ||
         volume_is_unwritten_on(s->view, s->node, volume->name))
         return;
     p = place_of(s, volume->name, external ? DATA_MOUNT_EXTERNAL : DATA_MOUNT_NAMED);

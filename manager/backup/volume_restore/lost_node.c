@@ -107,6 +107,7 @@ static void find_reported(const struct search *s, const struct view_node *node,
         const struct sw_labels labels = service_labels(service->s->spec);
 
         if (sw_mount_use(&labels, m->target) != SW_MOUNT_DATA ||
+            !sw_mount_is_data(&labels, m->target) ||
             is_recorded(s, node, folder_name(m->host_path, path)) || sw_strs_has(skipped, path))
             continue;
         sw_strs_add(skipped, path);
@@ -130,8 +131,12 @@ static void find_unrecorded(const struct search *s)
         local_data_of_slot(s->v, spec, o->id, 1, &data);
         for (size_t i = 0; i < data.n_disposable; i++)
             sw_strs_add(&skipped, data.disposable[i]);
-        for (size_t i = 0; i < data.n; i++)
-            writes |= (data.flags[i] & LOCAL_WRITABLE) != 0;
+        for (size_t i = 0; i < data.n; i++) {
+            if (data.flags[i] & LOCAL_NOT_DATA)
+                sw_strs_add(&skipped, data.names[i]);
+            else
+                writes |= (data.flags[i] & LOCAL_WRITABLE) != 0;
+        }
         if (writes && !volume_policy_follows(spec) && !mode_is_job(spec))
             sw_strs_add(&untied, spec->annotations->name);
     }

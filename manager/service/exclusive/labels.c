@@ -179,7 +179,7 @@ static bool gets_second_writer(const struct view *v, const Swarm__V1__ServiceSpe
 
     if (m->read_only || kind == DATA_MOUNT_NONE || kind == DATA_MOUNT_ANONYMOUS ||
         strstr(m->source, ".Task.ID") != NULL || strstr(m->source, ".Task.Name") != NULL ||
-        folder_mount_use(spec->annotations, m) == SW_MOUNT_DISPOSABLE)
+        !folder_mount_is_data(spec->annotations, m))
         return false;
     if (!mode_is_global(spec) && !exclusive_has_one_task(spec) &&
         strstr(m->source, ".Task.Slot") == NULL)

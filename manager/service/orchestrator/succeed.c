@@ -10,6 +10,7 @@
  *   in place     the new task needs what the old one holds (a host-mode port, the node's memory,
  *                the network's last address), so the order is stop-first whatever the service says */
 #include "common/rules/service/project_labels.h"
+#include "common/rules/service/volume.h"
 #include "common/rules/service/volume_name.h"
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/service/orchestrator/project_files.h"
@@ -54,7 +55,8 @@ static bool has_image_volume(const struct entry *e, const struct sw_labels *labe
     const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
 
     for (size_t i = 0; data != NULL && i < data->n_image_volumes; i++) {
-        if (sw_slot_volume_applies(labels, data->image_volumes[i]))
+        if (sw_slot_volume_applies(labels, data->image_volumes[i]) &&
+            sw_mount_is_data(labels, data->image_volumes[i]))
             return true;
     }
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {

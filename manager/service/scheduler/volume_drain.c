@@ -60,7 +60,7 @@ static bool wants_move(const struct volume_batch *b, const struct view_node *nod
         !volume_policy_drain_moves_copy(v, s->s->spec, record, copy))
         return false;
     /* A folder cannot be moved, so its tasks stay. A slot volume without data does not exist yet. */
-    return copy->has_data || (copy->listed && group_has_data(b, node, s));
+    return copy->has_data || (copy->listed && !record->ties_nothing && group_has_data(b, node, s));
 }
 
 bool volume_drain_wants(const struct view *v, const struct view_node *node,

@@ -16,6 +16,7 @@
 #include "manager/view/status.h"
 #include "manager/volume/bound_volume.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/logs/untied.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 #include "manager/volume/unreported.h"
@@ -233,7 +234,8 @@ int plan_make(struct move_plan *p, struct move_source *from, char *const *names,
          i++) {
         const Swarm__V1__VolumeCopy *home = home_of(p, p->group[i]);
 
-        if (!home->has_data && home->listed)
+        /* Logs stay behind, because the target may still have earlier ones. */
+        if (!home->has_data && home->listed && !volume_ties_nothing(p->view, p->group[i]))
             p->volumes[p->n_volumes++] = p->group[i];
     }
     return 0;

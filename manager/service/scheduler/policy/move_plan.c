@@ -70,7 +70,7 @@ static bool is_always_local(const Swarm__V1__Annotations *service, const Swarm__
 {
     const enum data_mount_kind kind = data_mount_kind(m);
 
-    if (folder_mount_use(service, m) == SW_MOUNT_DISPOSABLE)
+    if (!folder_mount_is_data(service, m))
         return false;
     if (kind == DATA_MOUNT_NAMED)
         return !m->read_only && !volume_mount_is_of_project(m);
@@ -93,7 +93,8 @@ bool move_plan_has_local_data(const struct view *v, const struct view_task *vt)
         const Swarm__V1__NodeVolume *reported = local_volume_on(vt->node, data.names[i]);
 
         /* A reader may have no home, although a user has put files there. */
-        if (reported != NULL && reported->content != SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY)
+        if (reported != NULL && reported->content != SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY &&
+            !(data.flags[i] & LOCAL_NOT_DATA))
             return true;
         /* The users of an unwritten home can leave it only together. */
         if (home != NULL && home->n_users > 0 &&

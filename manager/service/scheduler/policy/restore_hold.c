@@ -46,7 +46,7 @@ static bool lacks_anonymous(const struct view *v, const Swarm__V1__RestoreMount 
         }
     }
     return !local_volumes_has(&mounted, mount->source) &&
-           sw_mount_use(&labels, mount->target) != SW_MOUNT_DISPOSABLE;
+           sw_unnamed_mount_is_data(&labels, mount->target);
 }
 
 /* A service that no longer mounts the path, or declares it disposable, does not wait. The users are the slots
@@ -62,7 +62,7 @@ static bool lacks_bind(const struct view *v, const Swarm__V1__RestoreMount *moun
 
         if (is_user && bound_volume_may_be(v, spec->annotations, m, mount->host_path))
             return true;
-        if (path == NULL || folder_mount_use(spec->annotations, m) == SW_MOUNT_DISPOSABLE)
+        if (path == NULL || !folder_mount_is_data(spec->annotations, m))
             continue;
         if (is_user &&
             (sw_container_path_equal(path, mount->host_path) || strcmp(path, mount->source) == 0))

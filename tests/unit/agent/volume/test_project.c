@@ -38,7 +38,7 @@ static struct {
     uint64_t revision;         /* gives an equal archive another version */
     const char *mkdir_at_sync; /* a task creates it during the next sync */
     uint32_t uid;
-    bool read_only, offline, check_only, is_outdated;
+    bool read_only, offline, check_only, is_outdated, is_for_logs;
     const char *mount_point, *peer;
     size_t kept, conflicts;
     char kept_first[128];
@@ -168,6 +168,7 @@ static int update_at(const char *subpath, const char *words)
                                 .uid = t.uid,
                                 .gid = getgid(),
                                 .read_only = t.read_only,
+                                .is_for_logs = t.is_for_logs,
                                 .is_outdated = t.is_outdated,
                                 .check_only = t.check_only };
     int r;
@@ -232,7 +233,7 @@ static const char *get(const char *path)
 static bool has_data(void)
 {
     size_t entries = 0;
-    const Swarm__V1__MountContent content = project_compare("v", &entries);
+    const Swarm__V1__MountContent content = project_compare("v", &entries, &(bool){ false });
 
     assert_int_not_equal(content, SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN);
     return content == SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA;
@@ -601,6 +602,68 @@ static void three_versions_decide_about_a_file(void **)
         expect_files(c->name, c->kept != nullptr ? "v/kept/1/files" : "v",
                      c->kept != nullptr ? c->kept : "-/kept");
     }
+}
+
+static void bytecode_is_neither_data_nor_a_conflict(void **)
+{
+    static const struct {
+        const char *deployed, *tasks, *project;
+        bool has_data;
+    } cases[] = {
+        { "/ /a.py=1", "/__pycache__ /__pycache__/a.pyc=x", "/ /a.py=2", false },
+        { "/ /d /d/a.py=1", "/d/__pycache__ /d/__pycache__/a.pyc=x", "/", false },
+        { "/ /__pycache__ /__pycache__/a.pyc=1", "/__pycache__/a.pyc=x",
+          "/ /__pycache__ /__pycache__/a.pyc=2", false },
+        { "/ /__pycache__ /__pycache__/a.pyc=1", "-/__pycache__", "/", false },
+        { "/", "/d /d/__pycache__ /d/rows=x", "/", true },
+        { "/", "/__pycache__ /empty", "/", true },
+        { "/", "/__pycache__=x", "/", true },
+        { "/", "/a.pyc=x", "/", true },
+        { "/", "/app.log=x", "/", true },
+    };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        new_volume();
+        update(cases[i].deployed);
+        change_as_a_task(cases[i].tasks);
+        if (has_data() != cases[i].has_data)
+            fail_msg("%s", cases[i].tasks);
+        update(cases[i].project);
+        if (has_data() != cases[i].has_data || t.conflicts > 0)
+            fail_msg("%s, after the update", cases[i].tasks);
+    }
+}
+
+static bool has_logs(void)
+{
+    bool result = false;
+
+    (void)project_compare("v", &(size_t){ 0 }, &result);
+    return result;
+}
+
+static void subpath_for_logs_is_not_data_until_it_is_mounted_as_data(void **)
+{
+    update("/ /a=1 /logs /logs/.gitkeep=");
+    assert_int_equal(update_at("files/logs", "/ /.gitkeep="), 0);
+    change_as_a_task("/logs/access=GET");
+    assert_true(has_data());
+
+    new_volume();
+    update("/ /a=1 /logs /logs/.gitkeep=");
+    t.is_for_logs = true;
+    assert_int_equal(update_at("files/logs", "/ /.gitkeep="), 0);
+    assert_false(has_logs());
+    change_as_a_task("/logs/access=GET");
+    assert_false(has_data());
+    assert_true(has_logs());
+    change_as_a_task("/rows=1");
+    assert_true(has_data());
+    change_as_a_task("-/rows");
+    t.is_for_logs = false;
+    t.offline = true;
+    assert_int_equal(update_at("files/logs", "/ /.gitkeep="), 0);
+    assert_true(has_data());
 }
 
 static void write_during_an_update_stays_in_place(void **)
@@ -1024,7 +1087,7 @@ static void files_do_not_depend_on_where_the_chunks_end(void **)
         assert_string_equal(get("v/files/b"), "=");
         assert_string_equal(get("v/files/c"), "=unchanged");
         assert_string_equal(get("v/files/d/e"), "=later");
-        assert_int_equal(project_compare("v", &(size_t){ 0 }),
+        assert_int_equal(project_compare("v", &(size_t){ 0 }, &(bool){ false }),
                          SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
     }
 }
@@ -1052,7 +1115,8 @@ static void check_large_tree(void)
     assert_int_equal(stat_of("v/files/new/n0").st_mode, S_IFREG | 0644);
     for (size_t i = 0; i < SW_ARRAY_LEN(owned); i++)
         assert_int_equal(stat_of(owned[i]).st_uid, t.uid);
-    assert_int_equal(project_compare("v", &(size_t){ 0 }), SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
+    assert_int_equal(project_compare("v", &(size_t){ 0 }, &(bool){ false }),
+                     SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
 }
 
 static void large_directory_takes_few_steps_and_survives_a_failure_of_each(void **)
@@ -1117,6 +1181,8 @@ int main(void)
         TEST(outdated_archive_only_adds_what_the_volume_never_had),
         TEST(first_unprivileged_writer_becomes_the_owner),
         TEST(modes_and_mount_points_are_not_data),
+        TEST(bytecode_is_neither_data_nor_a_conflict),
+        TEST(subpath_for_logs_is_not_data_until_it_is_mounted_as_data),
         TEST(single_file_gets_its_inode_back_in_a_rollback),
         TEST(damaged_or_missing_manifest_loses_nothing),
         TEST(write_to_a_replaced_single_file_survives_any_update),

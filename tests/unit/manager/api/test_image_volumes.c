@@ -82,7 +82,7 @@ static void stateless_and_correct_services_get_none(void **state)
     assert_int_equal(warnings("[\"/data\"]"), 0);
     assert_int_equal(warnings_for("[\"/data/\"]", "rows", "/data"), 0);
     assert_int_equal(warnings_for("[\"/data/configdb\",\"/data/db\"]", "rows", "/data/db"), 0);
-    assert_int_equal(warnings_for("[\"/var/cache/nginx\"]", "site", "/var"), 0);
+    assert_int_equal(warnings_for("[\"/var/log/nginx\"]", "site", "/var"), 0);
 }
 
 static void label_ends_the_warning_and_scaling_does_not_repeat_it(void **state)

@@ -68,6 +68,21 @@ struct task_mount {
     enum kind kind;
 };
 
+/* True if @t gets a slot volume at /data only because its machine has one. */
+static bool keeps_volume(const struct view_task *t)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs kept = { 0 };
+    SW_CLEANUP(sw_free_ptr)
+    char *name = sw_slot_volume_name(view_task_service(t)->name, "/data", t->t->slot);
+
+    local_volume_kept_paths(m.view, view_task_service(t), &kept);
+    for (int k = 0; k < 3 && sw_strs_has(&kept, "/data"); k++) {
+        if (n[k] == t->t->node && on_disk(k, name) != NULL)
+            return !local_volume_has_mount_at(view_task_spec(t, NULL)->container, "/data");
+    }
+    return false;
+}
+
 /* Return: false if @t has fewer mounts. The VOLUME of its image comes last. */
 static bool mount_at(const struct view_task *t, size_t i, struct task_mount *out)
 {
@@ -75,7 +90,7 @@ static bool mount_at(const struct view_task *t, size_t i, struct task_mount *out
     const Swarm__V1__Mount *mount = i < c->n_mounts ? c->mounts[i] : NULL;
     SW_CLEANUP(sw_free_ptr) char *of_slot = NULL;
 
-    if (i >= c->n_mounts + (strcmp(c->image, IMAGE_WITH_VOLUME) == 0))
+    if (i >= c->n_mounts + (strcmp(c->image, IMAGE_WITH_VOLUME) == 0 || keeps_volume(t)))
         return false;
     out->target = mount != NULL ? mount->target : "/data";
     out->kind = mount == NULL                                 ? IMAGE
@@ -478,7 +493,7 @@ static struct task_mount data_mount(const struct view_task *t)
 
     do
         assert_true(mount_at(t, i++, &mount));
-    while (strcmp(mount.target, "/data") != 0);
+    while (strcmp(mount.target, "/data") != 0 && strcmp(mount.target, LOGS) != 0);
     return mount;
 }
 

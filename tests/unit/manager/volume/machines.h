@@ -18,6 +18,7 @@
 #define LOST            "swarm.lost-volume"
 #define DRAIN           "swarm.drain-volume"
 #define BOUND           "bound" /* a volume that stands for FOLDER on the machines that have it */
+#define LOGS            "/var/log/app" /* a mount there can stand in for that at /data */
 #define FOLDER          "/srv/db"
 
 /* What a service has at /data. */

@@ -786,33 +786,115 @@ static void set_image(uint64_t key, const char *image)
     elapse(60);
 }
 
-static void volume_that_the_image_lacks_ties_only_the_images_that_have_it(void **state)
+static void written_volume_stays_when_the_image_no_longer_has_it(void **)
 {
     const uint64_t db = deploy_db(IMAGE, NULL);
 
-    (void)state;
-    set_image(db, "stateless:1");
-    assert_int_equal(runs_on(db, 1), 0);
+    crowd(0);
+    set_image(db, "redis:8");
+    set_image(db, "valkey:9");
+    assert_runs(db, 1, 0, "rows");
     switch_off(0);
     elapse(60);
-    assert_int_equal(runs_on(db, 1), 1);
+    assert_waits(db, 1, REASON(DOWN), 0, "swarm ");
+}
+
+/* Release 2.0 has recorded such paths. The service may have continued for months without the volume. */
+static void path_that_was_left_is_used_again_only_by_an_image_that_has_it(void **)
+{
+    const uint64_t db = deploy_db(IMAGE, NULL);
+    Swarm__V1__Volume *paths = pb_clone(volume_record(m.view, "@db"));
+    struct txn *x;
+
+    set_replicas(db, 0);
+    set_image(db, "redis:8");
+    elapse(3600);
+    pb_add(&paths->n_image_lacks, &paths->image_lacks, sw_strdup("/data"));
+    pb_set_string(&paths->image, "redis:8");
+    x = model_begin(&m);
+    txn_update(x, VIEW_VOLUME, paths);
+    model_commit(&m, x);
+    set_replicas(db, 1);
+    set_image(db, "valkey:9");
+    switch_off(0);
+    elapse(60);
+    assert_int_not_equal(runs_on(db, 1), NOWHERE);
     set_image(db, "redis:7");
     assert_waits(db, 1, REASON(DOWN), 0, "swarm ");
     switch_on(0);
     assert_runs(db, 1, 0, "rows");
+    set_image(db, "redis:8");
+    assert_runs(db, 1, 0, "rows");
 }
 
-static void earlier_task_shows_after_a_rollback_that_the_image_lacks_the_volume(void **state)
-{
-    const uint64_t db = deploy_db(IMAGE, NULL);
+/* ---- logs ---- */
 
-    (void)state;
-    set_image(db, "stateless:1");
-    set_image(db, "stateless:2");
-    for (int i = 0; i < 3; i++)
-        machines[i].delays_starts = true;
-    set_image(db, "stateless:1");
-    assert_string_equal(volume_record(m.view, "@db")->image, "stateless:1");
+static Swarm__V1__Service *logging(const char *name, enum kind kind)
+{
+    Swarm__V1__Service *s = service(name, 1, kind);
+
+    pb_set_string(&s->spec->task->container->mounts[0]->target, LOGS);
+    return s;
+}
+
+static void logs_stay_through_an_update_but_tie_nothing(void **state)
+{
+    const uint64_t web = deploy(logging("web", kind_of(state)));
+
+    task_writes(web, 1, "first");
+    elapse(60);
+    crowd(0);
+    update(forced(web));
+    assert_runs(web, 1, 0, "first");
+    switch_off(0);
+    assert_runs(web, 1, 1, "");
+    task_writes(web, 1, "second");
+    switch_on(0);
+    elapse(60);
+    assert_runs(web, 1, 1, "second");
+    model_delete(&m, web);
+    elapse(3600);
+    assert_string_not_equal(task_reads(deploy(logging("web", kind_of(state))), 1), "");
+}
+
+static void reader_of_logs_follows_their_writer(void **)
+{
+    const uint64_t web = deploy(logging("web", NAMED));
+    const uint64_t reader = deploy(service("reader", 1, READ_ONLY));
+
+    task_writes(web, 1, "first");
+    elapse(60);
+    assert_runs(reader, 1, 0, "first");
+    switch_off(0);
+    elapse(60);
+    task_writes(web, 1, "second");
+    switch_on(0);
+    elapse(60);
+    assert_runs(reader, 1, runs_on(web, 1), "second");
+    assert_string_equal(copy_state(0, "data"), "unused");
+}
+
+static void label_or_another_writer_makes_logs_data(void **)
+{
+    const uint64_t web = deploy(logging("web", NAMED));
+    uint64_t db;
+
+    task_writes(web, 1, "rows");
+    update(labeled(model_edit(&m, web), "swarm.mount." LOGS, "data"));
+    switch_off(0);
+    assert_waits(web, 1, REASON(DOWN), 0, "swarm ");
+    update(labeled(model_edit(&m, web), "swarm.mount." LOGS, NULL));
+    assert_runs(web, 1, 1, "");
+
+    elapse(3600);
+    db = deploy(service("db", 1, NAMED));
+    assert_runs(db, 1, 1, "");
+    assert_string_equal(copy_state(0, "data"), "diverged");
+    task_writes(db, 1, "rows");
+    model_delete(&m, db);
+    elapse(60);
+    switch_off(1);
+    assert_waits(web, 1, REASON(DOWN), 1, "swarm ");
 }
 
 static void slot_volume_that_is_listed_only_between_two_steps_delays_no_task(void **state)
@@ -1131,8 +1213,13 @@ int main(void)
         M(reader_that_keeps_running_does_not_delay_a_writer_that_leaves),
         M(task_is_not_stopped_on_a_node_whose_volume_has_driver_options),
         M(spread_readers_that_started_before_the_writer_can_be_updated),
-        M(volume_that_the_image_lacks_ties_only_the_images_that_have_it),
-        M(earlier_task_shows_after_a_rollback_that_the_image_lacks_the_volume),
+        M(written_volume_stays_when_the_image_no_longer_has_it),
+        M(path_that_was_left_is_used_again_only_by_an_image_that_has_it),
+        WITH(NAMED, logs_stay_through_an_update_but_tie_nothing),
+        WITH(PROJECT, logs_stay_through_an_update_but_tie_nothing),
+        WITH(SOURCELESS, logs_stay_through_an_update_but_tie_nothing),
+        M(reader_of_logs_follows_their_writer),
+        M(label_or_another_writer_makes_logs_data),
         M(slot_volume_that_is_listed_only_between_two_steps_delays_no_task),
         M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),

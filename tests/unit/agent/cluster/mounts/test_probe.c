@@ -100,6 +100,32 @@ static void file_that_a_task_has_created_is_data_even_if_old_or_empty(void **sta
     assert_int_equal(slot(100, sw_now_ns() - 30 * SW_NS_PER_S), MOUNT_CONTENT(HAS_DATA));
 }
 
+static uint64_t app_checksum(void)
+{
+    char target[] = "/app";
+    struct mount_probe p = { .path = root, .max_entries = 10, .target = target };
+
+    mount_probe_host_path(&p);
+    assert_true(p.has_checksum);
+    return p.checksum;
+}
+
+static void bytecode_is_not_data(void **)
+{
+    uint64_t before;
+
+    assert_int_equal(mkdirat(dir, "shop", 0700), 0);
+    write_file("shop/views.py", "of the image", -HOUR_S);
+    before = app_checksum();
+    assert_int_equal(mkdirat(dir, "shop/__pycache__", 0700), 0);
+    write_file("shop/__pycache__/views.cpython-313.pyc", "code", 0);
+    assert_int_equal(slot(100, 0), MOUNT_CONTENT(EMPTY));
+    assert_int_equal(app_checksum(), before);
+    write_file("shop/views.pyc", "code", 0);
+    assert_int_equal(slot(100, 0), MOUNT_CONTENT(HAS_DATA));
+    assert_int_not_equal(app_checksum(), before);
+}
+
 static void project_volume_whose_files_were_discarded_is_not_empty(void **state)
 {
     struct mount_probe p = { .path = root, .max_entries = 10 };
@@ -253,6 +279,7 @@ int main(void)
         TEST(file_that_a_task_has_created_is_data_even_if_old_or_empty),
         TEST(path_of_the_host_is_empty_special_or_has_data),
         TEST(project_volume_whose_files_were_discarded_is_not_empty),
+        TEST(bytecode_is_not_data),
         TEST(innermost_mount_decides_whether_a_path_is_remote),
         TEST(mount_point_is_listed_only_if_everything_below_it_is_remote),
     };

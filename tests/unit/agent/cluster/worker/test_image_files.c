@@ -53,6 +53,19 @@ static void only_the_visible_files_below_the_path_count(void **state)
     assert_int_not_equal(checksum("af"), checksum("ab"));
 }
 
+static void only_a_file_with_content_shows_that_a_build_has_filled_the_path(void **)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs dirs = { 0 };
+
+    put('g', "/media/avatars", ".gitkeep", "");
+    put('h', "/vendor/lib", "a.php", "code");
+    sw_strs_take(&dirs, sw_asprintf("%s/h", root));
+    sw_strs_take(&dirs, sw_asprintf("%s/g", root));
+    assert_true(image_files_exist(&dirs, "/vendor"));
+    assert_false(image_files_exist(&dirs, "/media"));
+    assert_false(image_files_exist(&dirs, "/absent"));
+}
+
 static int setup(void **state)
 {
     (void)state;
@@ -69,6 +82,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_visible_files_below_the_path_count),
+        cmocka_unit_test(only_a_file_with_content_shows_that_a_build_has_filled_the_path),
     };
 
     return cmocka_run_group_tests(tests, setup, teardown);

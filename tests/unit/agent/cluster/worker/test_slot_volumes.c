@@ -196,6 +196,42 @@ static void prepared_task_gets_what_its_predecessor_has_written_while_it_stopped
     assert_int_not_equal(named()->identity->token, 0);
 }
 
+/* Task 1 runs, and task 2 is prepared with an image that has no VOLUME. */
+static void prepare_next_without_volume(void)
+{
+    static char *kept[] = { image_volume };
+
+    assign(1, STATE(RUNNING));
+    world.image_volume = nullptr;
+    world.task.kept_paths = kept;
+    world.task.n_kept_paths = 1;
+    assign(2, STATE(READY));
+}
+
+static void written_volume_stays_mounted_if_the_next_image_lacks_it(void **)
+{
+    prepare_next_without_volume();
+    write_rows(1, "at the end");
+    assign(1, STATE(SHUTDOWN));
+    assign(2, STATE(RUNNING));
+    assert_string_equal(look_at(2).source, NAME);
+    assert_string_equal(look_at(2).status->data->image_volumes[0], "/data");
+    restart_swarmd();
+    assign(2, STATE(SHUTDOWN));
+    assert_string_equal(look_at(2).status->data->written[0], "/data");
+    expect_rows(named(), "at the end");
+}
+
+static void unwritten_volume_ends_with_the_image_that_has_it(void **)
+{
+    prepare_next_without_volume();
+    assign(1, STATE(SHUTDOWN));
+    assign(2, STATE(RUNNING));
+    assert_int_equal(look_at(2).status->state, STATE(RUNNING));
+    assert_string_equal(look_at(2).source, "");
+    assert_null(look_at(2).status->data);
+}
+
 static void task_ends_only_after_the_examination_even_if_swarmd_restarts(void **state)
 {
     (void)state;
@@ -325,6 +361,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(unwritten_volume_is_reported_before_the_start_and_goes_with_its_container),
         TEST(prepared_task_gets_what_its_predecessor_has_written_while_it_stopped),
+        TEST(written_volume_stays_mounted_if_the_next_image_lacks_it),
+        TEST(unwritten_volume_ends_with_the_image_that_has_it),
         TEST(task_ends_only_after_the_examination_even_if_swarmd_restarts),
         TEST(task_of_a_new_service_waits_until_that_of_the_removed_one_was_examined),
         TEST(volume_gets_the_id_and_token_of_the_claim),
