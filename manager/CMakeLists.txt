@@ -3,7 +3,7 @@ set(quick view volume service/orchestrator service/scheduler service/allocator l
 foreach(dir view
             volume
             service/autoscaler service/exclusive service/scheduler service/orchestrator service/allocator service/address
-            storage/move storage/use storage/check storage/replication
+            storage/move storage/use storage/claims storage/check storage/replication
             state/store state/consensus
             leader
             trust/keys trust/machine trust/ca

@@ -237,6 +237,19 @@ static const char *restarted_dependency(const struct diff *x, const char *servic
     return NULL;
 }
 
+/* Return: @spec, which is owned, with the mounts that the leader gives it after "stack claim". */
+static json_t *with_aliases(json_t *spec, const json_t *planned)
+{
+    json_t *copy;
+
+    if (js_get(planned, "Mounts") == nullptr)
+        return spec;
+    copy = json_deep_copy(spec);
+    json_decref(spec);
+    js_set(copy, PROJECT_MOUNTS, json_deep_copy(js_get(planned, "Mounts")));
+    return copy;
+}
+
 static int diff_service(struct diff *x, const json_t *spec, struct sw_err *err)
 {
     const struct deploy_plan *p = x->p;
@@ -257,7 +270,7 @@ static int diff_service(struct diff *x, const json_t *spec, struct sw_err *err)
     }
     if (name_networks(x, js_get(old, "Spec"), err) < 0)
         return deploy_fail(p->command, "service", name, "compare", err);
-    pinned = images_pin(x->images, spec);
+    pinned = with_aliases(images_pin(x->images, spec), planned);
     changes = compare_service(js_get(old, "Spec"), pinned, x->cluster);
     changed = json_array_size(changes) > 0;
     replaced = dependency != NULL || (changed && compare_replaces_tasks(changes));

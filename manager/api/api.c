@@ -99,14 +99,14 @@ void api_put_off(struct api *a, struct http_request *req, const struct sw_err *e
 
 /* The first route that matches a request is used. */
 static const struct http_route *const tables[] = {
-    api_service_routes,       api_history_routes,        api_stack_read_routes,
-    api_stack_write_routes,   api_task_routes,           api_volume_move_routes,
-    api_replicated_routes,    api_volume_restore_routes, api_node_routes,
-    api_network_routes,       api_swarm_routes,          api_https_routes,
-    api_problem_routes,       api_alert_routes,          api_address_routes,
-    api_restore_routes,       api_certificate_routes,    api_secret_routes,
-    api_task_access_routes,   api_backup_routes,         api_volume_routes,
-    api_volume_backup_routes,
+    api_service_routes,     api_history_routes,       api_stack_claims_routes,
+    api_stack_read_routes,  api_stack_write_routes,   api_task_routes,
+    api_volume_move_routes, api_replicated_routes,    api_volume_restore_routes,
+    api_node_routes,        api_network_routes,       api_swarm_routes,
+    api_https_routes,       api_problem_routes,       api_alert_routes,
+    api_address_routes,     api_restore_routes,       api_certificate_routes,
+    api_secret_routes,      api_task_access_routes,   api_backup_routes,
+    api_volume_routes,      api_volume_backup_routes,
 };
 
 int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err)

@@ -173,9 +173,10 @@ http_handler api_on_events;                 /* GET /events; its arg is the struc
 extern const struct http_route api_address_routes[], api_alert_routes[], api_backup_routes[],
     api_certificate_routes[], api_history_routes[], api_https_routes[], api_network_routes[],
     api_node_routes[], api_problem_routes[], api_replicated_routes[], api_restore_routes[],
-    api_secret_routes[], api_service_routes[], api_stack_read_routes[], api_stack_write_routes[],
-    api_swarm_routes[], api_task_access_routes[], api_task_routes[], api_volume_backup_routes[],
-    api_volume_move_routes[], api_volume_restore_routes[], api_volume_routes[];
+    api_secret_routes[], api_service_routes[], api_stack_claims_routes[], api_stack_read_routes[],
+    api_stack_write_routes[], api_swarm_routes[], api_task_access_routes[], api_task_routes[],
+    api_volume_backup_routes[], api_volume_move_routes[], api_volume_restore_routes[],
+    api_volume_routes[];
 /** api_add_get_route() - add the one route GET @pattern to @router. The whole pattern is compared, so
  * /services/{id} does not also add a route such as /services/summary. Return: as http_router_add(). */
 [[nodiscard]] int api_add_get_route(struct api *a, struct http_router *router, const char *pattern,

@@ -22,6 +22,7 @@ static const struct leader_loop_row loops[] = {
     { "addresses", &address_loop_ops, address_loop_new },
     { "observed", &observed_loop_ops, observed_loop_new },
     { "stacks", &stack_loop_ops, stacks_new },
+    { "claims", &claims_loop_ops, claims_loop_new },
 };
 
 void manager_loops_new(struct manager *m)

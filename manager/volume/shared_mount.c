@@ -47,10 +47,22 @@ static bool is_same_directory(const Swarm__V1__Mount *a, const Swarm__V1__Mount 
            sw_container_path_equal(path, data_mount_host_path(b));
 }
 
+/* True if @m names the slot volumes of @spec, which are in no mount of its own. "stack claim" gives a service such a mount. */
+static bool is_slot_volume_of(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m)
+{
+    const size_t len = strlen(spec->annotations->name);
+    const char *slot = strstr(m->source, ".{{.Task.Slot}}");
+
+    return slot != nullptr && slot > m->source + len &&
+           strncmp(m->source, spec->annotations->name, len) == 0 && m->source[len] == '.';
+}
+
 bool shared_mount_is_written_by(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
 
+    if (is_slot_volume_of(spec, m))
+        return true;
     for (size_t i = 0; i < c->n_mounts && i < SW_MOUNTS_MAX; i++) {
         if (is_same_directory(m, c->mounts[i]) && shared_mount_needs_one_writer(spec, c->mounts[i]))
             return true;
@@ -66,6 +78,12 @@ const Swarm__V1__Mount *shared_mount_find(const Swarm__V1__ServiceSpec *spec,
     for (size_t i = 0; i < c->n_mounts && i < SHARED_MOUNTS_MAX; i++) {
         if (shared_mount_needs_one_writer(spec, c->mounts[i]) &&
             shared_mount_is_written_by(other, c->mounts[i]))
+            return c->mounts[i];
+    }
+    c = other->task->container;
+    for (size_t i = 0; i < c->n_mounts && i < SHARED_MOUNTS_MAX; i++) {
+        if (shared_mount_needs_one_writer(other, c->mounts[i]) &&
+            is_slot_volume_of(spec, c->mounts[i]))
             return c->mounts[i];
     }
     return NULL;

@@ -14,7 +14,7 @@ bool shared_mount_needs_one_writer(const Swarm__V1__ServiceSpec *spec, const Swa
 bool shared_mount_is_written_by(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m);
 
 /** shared_mount_find() - the first mount of @spec that needs one writer and is written by @other,
- * borrowed; or NULL. */
+ * or else one of @other that names the slot volumes of @spec. Borrowed; or NULL. */
 const Swarm__V1__Mount *shared_mount_find(const Swarm__V1__ServiceSpec *spec,
                                           const Swarm__V1__ServiceSpec *other);
 

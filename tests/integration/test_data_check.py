@@ -2,6 +2,7 @@
 """Changes that would leave or share a service's data: what the clients print, and what then runs."""
 import json
 import os
+import re
 import shutil
 import subprocess
 import tarfile
@@ -130,44 +131,104 @@ def wait_empty(lab, name):
     ("slot", "stack", "/data", "two:/data"),
     ("path", "deploy", "./one:/data", "./two:/data"),
     ("declared", "deploy", "./one:/data", "two:/data"),
-    ("relative", "deploy", "one:/data", "./two:/data")])
+    ("relative", "deploy", "one:/data", "./two:/data"),
+    ("moved-up", "deploy", "one:/data", "one:/srv")])
 def test_renamed_volume_is_refused_and_its_data_can_be_continued(lab, tmp_path, name, client, old, new):
     stack = Stack(lab, tmp_path, name, client)
     stack.write(**{name: service(old, **on(2))}).run()
     write_rows(lab, f"{name}_{name}")
     obey(lab, stack.write(**{name: service(new, **on(2))}).refusal(), "continue")
-    wait_content(lab, f"{name}_{name}", "/data/rows", f"{name}_{name}")
     stack.run()
     wait_content(lab, f"{name}_{name}", "/data/rows", f"{name}_{name}")
+    if client == "deploy":
+        said = swarm(lab, "deploy", "--dry-run", "--resolve-image", "never", name, cwd=tmp_path).stdout
+        assert "No changes" in said
     swarm(lab, "stack", "rm", name)
 
 
-def test_renamed_volume_starts_empty_on_request_and_a_rollback_returns(lab, tmp_path):
+def test_renamed_volume_starts_empty_on_request_and_a_return_needs_a_decision(lab, tmp_path):
     stack = Stack(lab, tmp_path, "fresh")
     stack.write(app=service("unwritten:/data")).run()
     stack.write(app=service("one:/data")).run()
     write_rows(lab, "fresh_app")
     obey(lab, stack.write(app=service("two:/data"), other=service()).refusal(), "start empty")
-    wait_listed(lab, "fresh_two")
     assert "no longer mounts volume fresh_one" in stack.run()
     wait_empty(lab, "fresh_app")
-    swarm(lab, "service", "rollback", "fresh_app")
+    write_rows(lab, "fresh_app", "/data/newer")
+    wait_for("the refusal", lambda: "older data in volume fresh_one" in swarm(
+        lab, "deploy", "--dry-run", "fresh", check=False, cwd=stack.write(app=service("one:/data")).folder).stderr)
+    assert "older data" in swarm(lab, "service", "rollback", "fresh_app", fails=True).stderr
+    obey(lab, swarm(lab, "rollback", "fresh", fails=True).stderr, "continue")
+    swarm(lab, "rollback", "fresh")
+    wait_content(lab, "fresh_app", "/data/newer", "fresh_app")
+    swarm(lab, "stack", "release", "fresh", "fresh_two")
+    stack.run()
     wait_content(lab, "fresh_app", "/data/rows", "fresh_app")
+    assert re.search("left +fresh_app:fresh_two:/data", swarm(lab, "stack", "claim", "fresh").stdout)
     swarm(lab, "stack", "rm", "fresh")
 
 
-def test_renamed_project_is_refused_but_a_second_stack_is_not(lab, tmp_path):
-    Stack(lab, tmp_path, "first").write(blog=service("./posts:/data")).run()
+def test_renamed_service_takes_its_unnamed_volume_after_the_old_task_has_ended(lab, tmp_path):
+    def writer():
+        script = "mkdir /data/lock || touch /data/both; trap 'sleep 1; rmdir /data/lock; exit' TERM; sleep 9999 & wait"
+        return {**service("/data"), "command": ["sh", "-c", script], "stop_grace_period": "10s"}
+    stack = Stack(lab, tmp_path, "unnamed")
+    stack.write(db=writer()).run()
+    write_rows(lab, "unnamed_db")
+    obey(lab, stack.write(pg=writer()).refusal(), "continue")
+    stack.run()
+    wait_content(lab, "unnamed_pg", "/data/rows", "unnamed_db")
+    assert not os.path.exists(inside(lab.running("unnamed_pg")[0], "/data/both"))
+    swarm(lab, "rollback", "unnamed")
+    wait_content(lab, "unnamed_db", "/data/rows", "unnamed_db")
+    assert not os.path.exists(inside(lab.running("unnamed_db")[0], "/data/both"))
+    swarm(lab, "stack", "rm", "--volumes", "--force", "unnamed")
+
+
+def project_in_git(lab, folder, name):
+    """A site that writes beside its files, and has a generated secret."""
+    folder.mkdir()
+    (folder / "index").write_text(name)
+    (folder / "compose.yaml").write_text(json.dumps({
+        "services": {"blog": {**service(".:/data"), "secrets": ["key"]}}, "secrets": {"key": {"driver": "generate"}}}))
+    subprocess.run("git init -q && git add -A && git -c user.name=a -c user.email=a@example.org commit -qm first",
+                   shell=True, check=True, timeout=30, cwd=folder)
+    return Stack(lab, folder, name)
+
+
+def test_renamed_project_is_refused_but_a_second_stack_or_another_project_is_not(lab, tmp_path):
+    def read(name, path):
+        with open(inside(lab.running(f"{name}_blog")[0], path)) as file:
+            return file.read()
+    first = project_in_git(lab, tmp_path / "site", "first")
+    first.run()
     write_rows(lab, "first_blog")
-    Stack(lab, tmp_path, "second").run()
-    swarm(lab, "stack", "rm", "--detach=false", "first", "second")
-    for remedy, name in ("start empty", "empty"), ("continue", "copied"):
-        stack = Stack(lab, tmp_path, name)
-        obey(lab, stack.refusal(), remedy)
-        wait_listed(lab, f"{name}.posts")
+    key = read("first", "/run/secrets/key")
+    Stack(lab, first.folder, "second").run()
+    swarm(lab, "stack", "rm", "--detach=false", "first")
+    project_in_git(lab, tmp_path / "unrelated", "unrelated").run()
+    for remedy, name in ("start empty", "empty"), ("continue", "renamed"):
+        stack = Stack(lab, first.folder, name)
+        said = stack.refusal()
+        assert said.count("To continue") == 1
+        obey(lab, said, remedy)
+        obey(lab, said, remedy)
         stack.run()
         assert os.path.exists(inside(lab.running(f"{name}_blog")[0], "/data/rows")) == (remedy == "continue")
-        swarm(lab, "stack", "rm", "--detach=false", name)
+        assert (read(name, "/run/secrets/key") == key) == (remedy == "continue")
+
+    # A changed file is compared with the volume that the stack has taken over.
+    with open(inside(lab.running("renamed_blog")[0], "/data/index"), "w") as file:
+        file.write("by a task")
+    (first.folder / "index").write_text("by the project")
+    assert "would undo what tasks have changed" in stack.refusal()
+
+    swarm(lab, "stack", "rm", "--detach=false", "renamed")
+    assert "stack renamed has taken it over" in swarm(lab, "stack", "rm", "--volumes", "--force", "first").stdout
+    stack.run("--no-upload", "index")
+    wait_content(lab, "renamed_blog", "/data/rows", "first_blog")
+    swarm(lab, "stack", "rm", "--volumes", "--force", "renamed", "empty", "second", "unrelated")
+    wait_for("the end of the claims", lambda: lab.api("GET", "/stacks/renamed/claims") == {"Claims": [], "Aliases": []})
 
 
 @pytest.mark.parametrize("name,remedy", [("moved", "continue"), ("left", "start empty")])
@@ -308,10 +369,9 @@ def test_stack_does_not_start_empty_beside_an_import_that_lacks_its_prefix(lab, 
         archive.add(tmp_path / "rows", "rows")
     swarm(lab, "volume", "import", "-i", tmp_path / "orders.tar", "node2/orders")
     wait_listed(lab, "orders")
-    for remedy, name in ("continue", "filled"), ("start empty", "blank"):
+    for remedy, name in ("start empty", "blank"), ("continue", "filled"):
         stack = Stack(lab, tmp_path, name, "stack").write(**{name: service("orders:/data")})
         obey(lab, stack.refusal(), remedy)
-        wait_listed(lab, f"{name}_orders")
         stack.run()
         if remedy == "continue":
             wait_content(lab, f"{name}_{name}", "/data/rows", "imported")

@@ -14,6 +14,7 @@ import pytest
 from helpers.cli import SWARM, swarm
 from helpers.lab import ApiError, UnixHTTP, make_lab, wait_for
 from helpers.project_folder import commit, git, write
+from helpers.remedies import obey
 from helpers.task_files import inside, wait_content
 
 pytestmark = pytest.mark.slow
@@ -424,10 +425,11 @@ def test_data_is_found_after_stack_rm_and_a_change_of_the_mount(lab, tmp_path):
     swarm(lab, "stack", "rm", "--detach=false", "again")
     wait_data(lab, "again.data--db")
     write(tmp_path, compose(a=["./data:/data"]))
+    obey(lab, swarm(lab, "deploy", "again", cwd=tmp_path, fails=True).stderr, "start empty at /db, and have the data")
     swarm(lab, "deploy", "again", cwd=tmp_path)
     wait_content(lab, "again_a", "/data/db/rows", "rows")
     write(tmp_path, compose(a=["./other:/data/db"]))
-    assert "keep the former mount" in swarm(lab, "deploy", "--dry-run", "again", cwd=tmp_path, fails=True).stderr
+    assert "To continue with the data" in swarm(lab, "deploy", "--dry-run", "again", cwd=tmp_path, fails=True).stderr
 
 
 def test_a_bind_mount_of_stack_deploy_is_kept(lab, tmp_path):

@@ -225,6 +225,13 @@ static const struct option rm_options[] = {
 };
 
 const struct command cmd_stack[] = {
+    { .name = "claim",
+      .usage = "STACK [DATA PLACE...]",
+      .summary = "Continue with existing data under a new name, or list a stack's claims on data",
+      .more = "DATA is a volume or a folder. PLACE is the name of one in the stack's file, or "
+              "SERVICE:[NAME:]PATH. Nothing is copied, and the next deploy applies it. A deploy "
+              "that is refused for its data prints this command.",
+      .run = stack_run_claim },
     { .name = "config",
       .usage = "[OPTIONS]",
       .summary = "Outputs the final config file, after doing merges and interpolations",
@@ -266,6 +273,14 @@ const struct command cmd_stack[] = {
       .summary = "List the tasks in the stack",
       .options = ps_options,
       .run = run_ps },
+    { .name = "release",
+      .usage = "STACK DATA [DATA...]",
+      .summary = "Let the next deploy or rollback continue without some data",
+      .more =
+          "DATA is a volume or a folder, after SERVICE: if only that service is to leave it. "
+          "Nothing is deleted. It also undoes \"stack claim\". A deploy that is refused for its "
+          "data prints this command.",
+      .run = stack_run_release },
     { .name = "rm",
       .aliases = "remove down",
       .usage = "[OPTIONS] STACK [STACK...]",

@@ -12,6 +12,8 @@
 [[nodiscard]] int stack_list(struct cli *cli, const char *path, const char *stack, json_t **out,
                              struct sw_err *err);
 
+[[nodiscard]] int stack_run_claim(struct cli *cli, const struct args *args, struct sw_err *err);
+[[nodiscard]] int stack_run_release(struct cli *cli, const struct args *args, struct sw_err *err);
 [[nodiscard]] int stack_run_history(struct cli *cli, const struct args *args, struct sw_err *err);
 extern const struct option stack_start_options[], stack_stop_options[];
 [[nodiscard]] int stack_run_start(struct cli *cli, const struct args *args, struct sw_err *err);

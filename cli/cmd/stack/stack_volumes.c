@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * A volume belongs to a stack if it has the stack's label. So does one that the stack's file defines and that has the
- * label of no stack, as after an import, on the nodes where its services have used it. One that the file calls external does not. */
+ * label of no stack, as after an import, on the nodes where its services have used it. One that the file calls external does not.
+ * One that "stack claim" has passed on belongs to the stack that has taken it, whatever its label says. */
 #include "cli/cmd/stack/stack_volumes.h"
 
 #include <fnmatch.h>
@@ -132,7 +133,27 @@ struct search {
     const json_t *recorded;
     json_t *nodes; /* with all their volumes */
     json_t *copies;
+    const json_t *taken; /* the response to GET /stacks/claims/taken */
 };
+
+/* Return: the stack that has an alias for the volume @name, and this one before others; or NULL. */
+static const char *taker_of(const struct search *s, const char *name)
+{
+    const char *found = nullptr;
+    const json_t *each;
+    size_t i;
+
+    json_array_foreach(s->taken, i, each)
+    {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf pattern = SW_BUF_INIT;
+
+        add_pattern(&pattern, js_str(each, "Source"), nullptr, "");
+        if (fnmatch(sw_buf_str(&pattern), name, 0) == 0 &&
+            (found == nullptr || js_is(each, "Stack", s->stack)))
+            found = js_str(each, "Stack");
+    }
+    return found;
+}
 
 /* True if the cluster records the volume @name on @node as a copy of one of the stack's services. */
 static bool is_recorded(const struct search *s, const json_t *node, const char *name)
@@ -180,6 +201,7 @@ static void consider(const struct search *s, const json_t *volume, const char *o
 {
     const char *name = js_str(volume, "Name");
     const char *user = stack_volumes_user(s->nodes, s->services, s->stack, name);
+    const char *taker = taker_of(s, name);
     bool is_defined = false, is_external = false, is_mounted = false;
     json_t *copy;
 
@@ -192,6 +214,8 @@ static void consider(const struct search *s, const json_t *volume, const char *o
         is_external |= mount != NULL && !has_label;
         is_mounted |= mount != NULL;
     }
+    if (taker != nullptr && strcmp(taker, s->stack) == 0)
+        owner = s->stack;
     if (strcmp(owner, s->stack) != 0 && !(is_defined && *owner == '\0')) {
         if (node != NULL && has_replaced_files(s->stack, name))
             json_array_append_new(
@@ -211,6 +235,8 @@ static void consider(const struct search *s, const json_t *volume, const char *o
     if (user != NULL || is_external)
         js_set(copy, "Kept",
                user != NULL ? json_sprintf("%s uses it", user) : json_string("it is external"));
+    else if (taker != nullptr && strcmp(taker, s->stack) != 0 && !is_mounted)
+        js_set(copy, "Kept", json_sprintf("stack %s has taken it over", taker));
     else if (*owner == '\0' && node != NULL && !is_recorded(s, node, name))
         js_set_str(copy, "Kept", "it is not known to belong to the stack");
     else
@@ -288,6 +314,7 @@ int stack_volumes_find(struct cli *cli, const char *stack, const json_t *own,
     json_auto_t *filters = json_object();
     json_auto_t *services = NULL;
     json_auto_t *replicated = NULL;
+    json_auto_t *taken = nullptr;
     struct search s = { .stack = stack, .own = own, .copies = out->copies = json_array() };
     const json_t *volume;
     size_t i;
@@ -297,6 +324,10 @@ int stack_volumes_find(struct cli *cli, const char *stack, const json_t *own,
         cmd_list(cli, "/volumes", filters, &replicated, err) < 0 ||
         ask_nodes(cli, NULL, &out->nodes, err) < 0)
         return err->code;
+    /* A manager of the previous release lacks the route. */
+    if (cli_get(cli, "/stacks/claims/taken", &taken, err) < 0 && err->code != SW_E_NOT_FOUND)
+        return err->code;
+    s.taken = taken;
     if (before != NULL)
         out->recorded = json_incref(before->recorded);
     else if (volume_copies_get(cli, NULL, &out->recorded, err) < 0)

@@ -91,12 +91,58 @@ static char *copies_url(const char *stack)
     return cli_printf("/nodes/volumes/copies?unrecorded=%s.", stack);
 }
 
+static char *claims_url(const char *stack)
+{
+    return cli_printf("/stacks/%s/claims", stack);
+}
+
 void mounts_prefetch(const struct deploy_source *source, const struct deploy_cluster *cluster)
 {
     SW_CLEANUP(sw_free_ptr) char *url = copies_url(source->command->stack);
+    SW_CLEANUP(sw_free_ptr) char *claims = claims_url(source->command->stack);
 
-    if (json_object_size(source->relative) > 0)
-        client_prefetch(cluster->client, url);
+    if (json_object_size(source->relative) == 0)
+        return;
+    client_prefetch(cluster->client, url);
+    if (cluster->uses_leader)
+        client_prefetch(cluster->client, claims);
+}
+
+/* The plan has the names of the files, and the leader replaces those that "stack claim" has given other data. Each
+ * copy of such data is therefore listed again under that name, with its real one in "Volume". */
+static int add_aliased_copies(struct deploy_mounts *m, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *url = claims_url(m->command->stack);
+    json_auto_t *claims = nullptr;
+    json_auto_t *aliased = json_array();
+    json_auto_t *names = json_object();
+    const json_t *alias, *copy;
+    size_t i, k;
+
+    if (m->cluster->uses_leader && cli_get(m->command->cli, url, &claims, err) < 0)
+        return err->code;
+    json_array_foreach(js_get(claims, "Aliases"), i, alias)
+    {
+        if (*js_str(alias, "Service") == '\0')
+            json_object_set_new(names, js_str(alias, "Name"), json_true());
+        json_array_foreach(m->copies, k, copy)
+        {
+            json_t *renamed;
+
+            if (*js_str(alias, "Name") == '\0' || !js_is(copy, "Name", js_str(alias, "Source")))
+                continue;
+            renamed = json_deep_copy(copy);
+            js_set_str(renamed, "Volume", js_str(alias, "Source"));
+            js_set_str(renamed, "Name", js_str(alias, "Name"));
+            json_array_append_new(aliased, renamed);
+        }
+    }
+    for (i = json_array_size(m->copies); i-- > 0;) {
+        if (json_object_get(names, js_str(json_array_get(m->copies, i), "Name")) != nullptr)
+            json_array_remove(m->copies, i);
+    }
+    json_array_extend(m->copies, aliased);
+    return 0;
 }
 
 /* A database that runs only in development has written there too. */
@@ -131,7 +177,7 @@ int mounts_place(const struct deploy_source *source, const struct deploy_cluster
     if (plan->n_mounts == 0)
         return 0;
     if ((cli_get(m->command->cli, url, &m->copies, err) < 0 && err->code != SW_E_NOT_FOUND) ||
-        copy_read(m, err) < 0 ||
+        add_aliased_copies(m, err) < 0 || copy_read(m, err) < 0 ||
         project_read_git(plan, &choices->upload, choices->links, &m->git, err) < 0)
         return err->code;
     project_plan_apply(plan, cluster->services, m->copies);

@@ -85,7 +85,8 @@ static char *url_of(const json_t *copy, const char *action, const char *path)
     struct sw_buf url = SW_BUF_INIT;
 
     url_path(&url, "/nodes/", js_str(copy, "NodeID"), "");
-    url_path(&url, "/volumes/", js_str(copy, "Name"), action);
+    url_path(&url, "/volumes/", js_str(copy, js_get(copy, "Volume") != nullptr ? "Volume" : "Name"),
+             action);
     url_query(&url, "path", path);
     return cli_take(&url);
 }

@@ -19,6 +19,7 @@
 #include "manager/api/service/scaling.h"
 #include "manager/api/service/warnings.h"
 #include "manager/api/service/zones.h"
+#include "manager/api/stack/claims.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/runs.h"
@@ -30,6 +31,7 @@
 #include "manager/view/node/release.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
+#include "manager/view/stack/stack.h"
 #include "manager/view/status.h"
 #include "manager/view/view.h"
 #include "manager/volume/local_volume.h"
@@ -340,24 +342,32 @@ static bool refuse_labels(const struct api *a, struct http_request *req,
 
 #define MESSAGE_BYTES_MAX 4096 /* further refusals are left to the next request */
 
-/* Answer @req with status 400 if data_refuse() has a reason against @spec, which is borrowed
- * and has a container. @s: the service that it updates, or NULL. Return: true if @req is answered. */
+/* Give @spec, which has a container, the aliases of its stack, and answer @req with status 400 if data_refuse() has a
+ * reason against it. @s: the service that it updates, or NULL. @is_stored: as for aliases_apply().
+ * Return: true if @req is answered. */
 static bool refuse_for_data(const struct api *a, struct http_request *req,
-                            const Swarm__V1__ServiceSpec *spec, const struct view_service *s)
+                            Swarm__V1__ServiceSpec *spec, const struct view_service *s,
+                            bool is_stored)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *copy = pb_clone(spec);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *copy = nullptr;
+    SW_CLEANUP(data_facts_fini) struct data_facts facts = {};
     SW_CLEANUP(sw_strs_fini) struct sw_strs refusals = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
     /* The error for a name that is taken or changed comes first. */
     if (view_service_by_name(a->view, service_labels(spec).service) != s)
         return false;
+    stack_claims_resolve(a->view, spec,
+                         is_stored ? nullptr : http_header(req, DOCKER_IMAGE_VOLUMES_HEADER),
+                         is_stored, &facts);
+    copy = pb_clone(spec);
     replicated_mounts_resolve(a->view, copy, s != NULL ? s->s->spec : NULL, NULL);
     data_refuse(&(struct data_deploy){ .view = a->view,
                                        .specs = &copy,
                                        .n_specs = 1,
                                        .dropped = http_query(req, "dropped"),
-                                       .scope = DATA_DEPLOY_REQUEST },
+                                       .scope = DATA_DEPLOY_REQUEST,
+                                       .facts = &facts },
                 &refusals);
     for (size_t i = 0; i < refusals.n; i++) {
         if (i == 0 || text.len + strlen(refusals.v[i]) < MESSAGE_BYTES_MAX)
@@ -367,6 +377,28 @@ static bool refuse_for_data(const struct api *a, struct http_request *req,
     if (refusals.n > 0)
         http_reply_json(req, 400, json_pack("{s:s}", "message", sw_buf_str(&text)));
     return refusals.n > 0;
+}
+
+/* refuse_for_data() for the rollback of @s, if it is in a stack, which can store the decision. If an alias changes the
+ * previous specification, @u becomes an update to the result. */
+static bool refuse_rollback_for_data(const struct api *a, struct http_request *req,
+                                     const struct view_service *s, struct control_service_update *u)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = nullptr;
+    struct sw_err ignored;
+
+    if (s->s->previous_spec == nullptr ||
+        stack_name_of(s->s->previous_spec->annotations) == nullptr ||
+        release_check(a->view, "a decision about data", &ignored) < 0)
+        return false;
+    spec = pb_clone(s->s->previous_spec);
+    if (refuse_for_data(a, req, spec, s, true))
+        return true;
+    if (!pb_equal(spec, s->s->previous_spec)) {
+        u->rollback = false;
+        u->spec = sw_steal(spec);
+    }
+    return false;
 }
 
 static void create(struct http_request *req, void *arg)
@@ -388,7 +420,7 @@ static void create(struct http_request *req, void *arg)
     api_default_mode(spec);
     job_mode_imply(spec, NULL, &warnings);
     if (!api_zones_attach(a, req, spec, NULL) || refuse_labels(a, req, spec, NULL) ||
-        refuse_for_data(a, req, spec, NULL)) {
+        refuse_for_data(a, req, spec, NULL, false)) {
         pb_free(spec);
         return;
     }
@@ -433,10 +465,12 @@ static void update(struct http_request *req, void *arg)
         job_mode_imply(u.spec, view_as_service(o)->s->spec, &warnings);
     if (u.spec != NULL && (!api_zones_attach(a, req, u.spec, view_as_service(o)->s->spec) ||
                            refuse_labels(a, req, u.spec, view_as_service(o)->s->spec) ||
-                           refuse_for_data(a, req, u.spec, view_as_service(o)))) {
+                           refuse_for_data(a, req, u.spec, view_as_service(o), false))) {
         pb_free(u.spec);
         return;
     }
+    if (u.rollback && refuse_rollback_for_data(a, req, view_as_service(o), &u))
+        return;
     w = api_write_new(a, req, api_ok_warnings);
     if (u.spec != NULL)
         api_write_warn(

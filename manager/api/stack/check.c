@@ -316,6 +316,7 @@ void stack_check_service(struct stack_request *r, Swarm__V1__StackService *item,
                             &why) < 0)
         refuse(&subject, VIEW_SERVICE, NULL, why.msg);
     control_service_unbind(r->a->view, item->spec);
+    stack_claims_describe(r, item->spec, entry);
     if ((s == nullptr || s->s->spec->mode_case == item->spec->mode_case) &&
         check_size(r, s, item, &why) < 0)
         refuse(&subject, VIEW_SERVICE, NULL, why.msg);
@@ -414,6 +415,7 @@ static void check_data(struct stack_request *r)
     const size_t n = r->draft.services.n + (is_deploy ? 0 : r->draft.kept.n);
     SW_CLEANUP(sw_free_ptr) Swarm__V1__ServiceSpec **specs = sw_calloc(n + 1, sizeof(void *));
     SW_CLEANUP(sw_free_ptr) struct sw_strs *reasons = sw_calloc(n + 1, sizeof(*reasons));
+    SW_CLEANUP(sw_free_ptr) struct data_facts *facts = stack_claims_facts(r);
     SW_CLEANUP(sw_map_fini) struct sw_map without_drbd = { 0 };
 
     stack_replicate_find_unsupported(r, &without_drbd);
@@ -434,6 +436,10 @@ static void check_data(struct stack_request *r)
                                        .scheduler = r->a->o.scheduler != NULL
                                                         ? r->a->o.scheduler(r->a->o.arg)
                                                         : NULL,
+                                       .facts = facts,
+                                       .is_preview = r->is_dry_run,
+                                       .project_of = stack_claims_project_of,
+                                       .arg = r,
                                        .imports = imports,
                                        .n_imports = n_imports },
                 reasons);

@@ -29,6 +29,7 @@ void stack_request_fini(struct stack_request *r)
     }
     sw_free(r->files);
     sw_map_fini(&r->renewed);
+    stack_claims_fini(r);
     stack_draft_fini(&r->draft);
     sw_buf_fini(&r->dropped);
     keys_fini(&r->removed);
@@ -222,6 +223,7 @@ void stack_read_service(struct stack_request *r, size_t i, Swarm__V1__StackServi
             pb_add(&item->n_restarts_with, &item->restarts_with,
                    sw_strdup(json_string_value(each)));
     }
+    stack_claims_add_service(r, item->spec, posted.volumes);
     *out = sw_steal(item);
 }
 

@@ -9,7 +9,7 @@
 
 #include "manager/api/api_priv.h"
 #include "manager/api/stack/draft.h"
-#include "manager/storage/check/copy.h"
+#include "manager/storage/check/check.h"
 
 #define STACK_OBJECTS_MAX 2000 /* of each kind in a request */
 #define STACK_IMPORTS_MAX 32   /* each reads all services, nodes and tasks */
@@ -35,6 +35,7 @@ struct stack_request {
     struct control_file *files; /* one for each file of @draft; from stack_check_objects() on */
     struct sw_map files_by_name[VIEW_KINDS];
     struct data_copy copy;    /* of a deploy; from stack_check_together() on */
+    struct sw_map facts;      /* the name of a service in @draft -> its struct data_facts, owned */
     struct sw_strs generated; /* the secrets that @copy borrows */
 
     json_t *refusals, *missing, *objects; /* the members of the plan */
@@ -87,6 +88,22 @@ void stack_rollback_check_image(struct stack_request *r, const struct view_servi
 void stack_rollback_describe(const struct stack_request *r, const struct view_service *s,
                              const Swarm__V1__StackService *item,
                              const Swarm__V1__ServiceSpec *next, json_t *entry);
+
+/* ---- claims.c -------------------------------------------------------------------------------- */
+
+/** stack_claims_add_service() - stack_claims_resolve() for @spec, which r->draft has, into r->facts. */
+void stack_claims_add_service(struct stack_request *r, Swarm__V1__ServiceSpec *spec,
+                              const char *volumes);
+/** stack_claims_facts() - those of each service of r->draft, for data_refuse().
+ * Return: for sw_free(); the members are borrowed from @r. */
+struct data_facts *stack_claims_facts(const struct stack_request *r);
+/** stack_claims_describe() - add "Mounts" to the plan's @entry for @spec, if an alias has changed them. */
+void stack_claims_describe(const struct stack_request *r, const Swarm__V1__ServiceSpec *spec,
+                           json_t *entry);
+/** stack_claims_project_of() - data_deploy.project_of(), for a struct stack_request. */
+enum data_project stack_claims_project_of(const void *request, const char *stack);
+/** stack_claims_fini() - free r->facts. */
+void stack_claims_fini(struct stack_request *r);
 
 /* ---- copy.c ---------------------------------------------------------------------------------- */
 

@@ -189,10 +189,12 @@ static bool check_services(struct submission *s)
     for (const size_t end = SW_MIN(n, s->next + SERVICES_PER_TURN); s->next < end; s->next++) {
         const size_t i = s->next;
 
-        if (!is_deploy)
+        if (!is_deploy) {
+            stack_claims_add_service(&s->r, stack_draft_service_at(d, i)->service->spec, nullptr);
             stack_check_service(&s->r, stack_draft_service_at(d, i)->service, NULL);
-        else if (!check_posted_service(s))
+        } else if (!check_posted_service(s)) {
             return false;
+        }
     }
     if (s->next == n)
         s->stage = TOGETHER;

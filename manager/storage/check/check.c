@@ -7,6 +7,7 @@
 #include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/rules/label.h"
+#include "common/rules/service/project_files.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
 #include "manager/view/description.h"
@@ -23,6 +24,12 @@
 void data_answer_fini(struct data_answer *a)
 {
     sw_strs_fini(&a->warnings);
+}
+
+void data_facts_fini(struct data_facts *f)
+{
+    pb_free(sw_steal(f->declared));
+    sw_strs_fini(&f->image_volumes);
 }
 
 void check_refuse(const struct check_service *s, char *text)
@@ -67,10 +74,23 @@ const char *check_stack_of_mount(const Swarm__V1__Mount *m)
     return label_list_find(m->volume_labels, m->n_volume_labels, SW_LABEL_STACK);
 }
 
+const char *check_project_path(const Swarm__V1__Mount *m)
+{
+    return label_list_find(m->volume_labels, m->n_volume_labels, SW_LABEL_PROJECT_PATH);
+}
+
+char *check_name_at(const struct view *v, const struct check_service *s, const Swarm__V1__Mount *m,
+                    const char *target, uint64_t slot)
+{
+    SW_CLEANUP(sw_free_ptr) char *source = source_of(v, s->spec, m, target);
+
+    return source != nullptr ? source_in_slot(source, slot) : nullptr;
+}
+
 bool check_is_plain(const char *text)
 {
     return text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-                             "_.-/@+{}")] == '\0';
+                             "_.-/@+{}:")] == '\0';
 }
 
 void check_put_word(struct sw_buf *out, const char *text)
@@ -103,6 +123,15 @@ const struct view_node *check_node_for(const struct view *v, const Swarm__V1__Se
     return found;
 }
 
+bool check_has_same_image(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b)
+{
+    const Swarm__V1__ContainerSpec *x = a->task->container, *y = b->task->container;
+
+    return *x->image_digest != '\0' && *y->image_digest != '\0'
+               ? strcmp(x->image_digest, y->image_digest) == 0
+               : strcmp(x->image, y->image) == 0;
+}
+
 /* A shallow copy of a specification, with the name and the mode that a request may omit. */
 struct completed {
     Swarm__V1__ServiceSpec spec;
@@ -133,7 +162,7 @@ static bool needs_examination(const struct data_deploy *d, const struct check_se
     const Swarm__V1__ServiceSpec *was = s->stored != NULL ? s->stored->s->spec : NULL;
     const Swarm__V1__ContainerSpec *c = s->spec->task->container;
 
-    if (was == NULL)
+    if (was == NULL || (s->facts->image_volumes.n > 0 && !check_has_same_image(s->spec, was)))
         return true;
     if (c->n_mounts != was->task->container->n_mounts ||
         volume_policy_follows(s->spec) != volume_policy_follows(was))
@@ -175,6 +204,7 @@ static void add_other_services(struct check_cluster *k)
 
 void data_refuse(const struct data_deploy *d, struct sw_strs *out)
 {
+    static const struct data_facts unknown = {};
     SW_CLEANUP(sw_free_ptr) struct completed *specs = sw_calloc(d->n_specs + 1, sizeof(*specs));
     struct check_cluster k = { d, d->view, sw_calloc(d->n_specs + 1, sizeof(*k.services)),
                                d->n_specs };
@@ -188,13 +218,15 @@ void data_refuse(const struct data_deploy *d, struct sw_strs *out)
             a != NULL ? view_as_service(view_by_name(d->view, VIEW_SERVICE, a->name)) : NULL;
         s->spec = complete(&specs[i], d->specs[i], s->stored);
         s->refusals = &out[i];
+        s->facts = d->facts != nullptr ? &d->facts[i] : &unknown;
         s->is_examined = needs_examination(d, s);
         is_needed |= s->is_examined;
     }
     if (is_needed) {
         add_other_services(&k);
-        refuse_empty_starts(&k);
+        refuse_losses(&k);
         refuse_other_stacks_volumes(&k);
+        refuse_other_stacks_folders(&k);
         refuse_apart(&k);
         place_imports(&k);
         if (d->copy != NULL)

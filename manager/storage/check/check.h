@@ -17,6 +17,19 @@ struct data_import {
     bool is_unwritten;            /* it has files there, but only those of a project or an image */
 };
 
+/* What is known about a specification. {} is nothing; release it with data_facts_fini(). */
+struct data_facts {
+    Swarm__V1__ServiceSpec *declared; /* owned: from aliases_apply(), or NULL */
+    bool knows_image;
+    struct sw_strs image_volumes;
+};
+
+/** data_facts_fini() - free the members of @f. */
+void data_facts_fini(struct data_facts *f);
+
+/* Whether a removed stack was deployed from the same project as a request. */
+enum data_project : uint8_t { DATA_PROJECT_UNKNOWN, DATA_PROJECT_SAME, DATA_PROJECT_OTHER };
+
 struct scheduler;
 
 /* Specifications that are to be stored. Everything is borrowed. */
@@ -36,7 +49,12 @@ struct data_deploy {
     const struct sw_map
         *without_drbd;      /* the keys of nodes that imported data should avoid; may be NULL */
     struct data_copy *copy; /* likewise; may be NULL */
-    struct scheduler *scheduler; /* for choosing the nodes of both; may be NULL */
+    struct scheduler *scheduler;    /* for choosing the nodes of both; may be NULL */
+    const struct data_facts *facts; /* one for each of @specs; may be NULL */
+    bool is_preview;                /* images that are unknown may be built first */
+    /** project_of() - compare the project of the removed @stack with that of the deploy. May be NULL. */
+    enum data_project (*project_of)(const void *arg, const char *stack);
+    const void *arg;
 };
 
 /** data_refuse() - append to @out[i] each reason against @d->specs[i]. A reason has the cause in its first line,

@@ -113,11 +113,11 @@ static const struct use *find_use(const struct uses *all, const char *name)
     return sw_strmap_get(&all->by_name, name);
 }
 
-static void add_uses_at(struct uses *all, const struct check_service *s, const Swarm__V1__Mount *m,
-                        const char *target)
+static void add_uses_at(struct uses *all, const struct view *v, const struct check_service *s,
+                        const Swarm__V1__Mount *m, const char *target)
 {
     for (uint64_t slot = check_first_slot(s->spec); slot <= check_last_slot(s->spec); slot++) {
-        char *name = check_name_at(s, m, target, slot);
+        char *name = check_name_at(v, s, m, target, slot);
         struct use *u;
 
         if (name == NULL || (slot > check_first_slot(s->spec) && find_use(all, name) != NULL)) {
@@ -139,10 +139,10 @@ static void add_uses(struct uses *all, const struct view *v, const struct check_
     const Swarm__V1__Volume *paths = volume_record(v, key);
 
     for (size_t i = 0; i < c->n_mounts; i++)
-        add_uses_at(all, s, c->mounts[i], c->mounts[i]->target);
+        add_uses_at(all, v, s, c->mounts[i], c->mounts[i]->target);
     for (size_t i = 0; paths != NULL && i < paths->n_image_volumes; i++) {
-        if (check_mount_at(s->spec, paths->image_volumes[i]) == NULL)
-            add_uses_at(all, s, NULL, paths->image_volumes[i]);
+        if (source_mount_at(s->spec, paths->image_volumes[i]) == NULL)
+            add_uses_at(all, v, s, NULL, paths->image_volumes[i]);
     }
 }
 
@@ -214,7 +214,7 @@ static void add_image_volume(struct planner *p, const struct use *from)
         Swarm__V1__Mount *m;
 
         if (strcmp(p->specs[i]->annotations->name, service) != 0 ||
-            check_mount_at(p->specs[i], from->target) != NULL)
+            source_mount_at(p->specs[i], from->target) != NULL)
             continue;
         declared = p->c->image_has(p->c->arg, service, from->target);
         if (declared == DATA_COPY_UNDECLARED)
@@ -326,7 +326,7 @@ static const struct view_node *node_with_used_data(const struct view *v, const c
     view_each_node(node, v)
     {
         if (check_has_data_on(v, node, name) &&
-            !check_is_unused_import(v, node, local_volume_on(node, name)))
+            !source_is_unused_import(v, node, local_volume_on(node, name)))
             return node;
     }
     return NULL;
@@ -442,7 +442,7 @@ static void place_volumes(struct planner *p)
             choose_node(p, v);
         there = local_volume_on(v->to_node, v->to);
         v->is_new = !v->is_replicated &&
-                    (there == NULL || check_is_unused_import(p->view, v->to_node, there));
+                    (there == NULL || source_is_unused_import(p->view, v->to_node, there));
     }
 }
 

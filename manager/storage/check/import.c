@@ -47,7 +47,7 @@ static const char *data_on(const struct view *v, const struct check_group *g,
 
         if (r != NULL && !r->from_local
                 ? r->config->primary == node->o->key
-                : check_is_unused_import(v, node, local_volume_on(node, g->volumes.v[i])))
+                : source_is_unused_import(v, node, local_volume_on(node, g->volumes.v[i])))
             return g->volumes.v[i];
     }
     return NULL;
@@ -197,7 +197,7 @@ static char *place(const struct check_cluster *k, const struct check_group *g,
             im->volume);
     there = local_volume_on(im->node, im->volume);
     copy = volume_copy_on(volume_record(v, im->volume), im->node->o->key);
-    im->has_import = check_is_unused_import(v, im->node, there);
+    im->has_import = source_is_unused_import(v, im->node, there);
     im->is_unwritten =
         is_empty(there) && there->identity != NULL && there->identity->imported_ns == 0 &&
         !there->identity->requested && (copy == NULL || !copy->has_data) &&

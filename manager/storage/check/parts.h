@@ -5,7 +5,7 @@
 
 #include "common/base/buf.h"
 #include "manager/storage/check/check.h"
-#include "manager/volume/record.h"
+#include "manager/storage/claims/source.h"
 
 #define CHECK_SLOTS_MAX  64
 #define CHECK_MOUNTS_MAX 64
@@ -17,6 +17,7 @@ struct check_service {
     const struct view_service *stored;  /* NULL if it is being created */
     struct sw_strs *refusals;           /* NULL unless the deploy has it */
     bool is_examined;                   /* the deploy may change where it has data */
+    const struct data_facts *facts;     /* NULL unless the deploy has it */
 };
 
 /* The services of the deploy, followed by the others that remain. */
@@ -42,17 +43,14 @@ const char *check_node_word(const struct view *v, uint64_t node);
 /** check_stack_of_mount() - the stack whose file declares the volume of @m; NULL if it is external. Borrowed. */
 const char *check_stack_of_mount(const Swarm__V1__Mount *m);
 
-/** check_mount_at() - the mount of @spec at @target, borrowed; or NULL. */
-const Swarm__V1__Mount *check_mount_at(const Swarm__V1__ServiceSpec *spec, const char *target);
+/** check_project_path() - the relative path for which @m stands, borrowed; NULL unless it is a project's mount. */
+const char *check_project_path(const Swarm__V1__Mount *m);
 /** check_name_at() - the volume or folder that @slot of @s has at @m, or at the image's VOLUME @target if @m is NULL.
  * Return: its name, for sw_free(); NULL if the cluster does not keep what is written there. */
-char *check_name_at(const struct check_service *s, const Swarm__V1__Mount *m, const char *target,
-                    uint64_t slot);
+char *check_name_at(const struct view *v, const struct check_service *s, const Swarm__V1__Mount *m,
+                    const char *target, uint64_t slot);
 /** check_has_data_on() - true unless @node is known to have no files in @volume, or only those of a project or an image. */
 bool check_has_data_on(const struct view *v, const struct view_node *node, const char *volume);
-/** check_is_unused_import() - true if @there, which may be NULL, has files from an import, and its volume has no home. */
-bool check_is_unused_import(const struct view *v, const struct view_node *node,
-                            const Swarm__V1__NodeVolume *there);
 
 struct check_group {                      /* the slots that must run on one node; {0} is empty */
     const Swarm__V1__ServiceSpec **specs; /* one for each slot; the first mounts the volume */
@@ -70,6 +68,9 @@ void check_group_fini(struct check_group *g);
  * Return: why it cannot run there, for sw_free(); or NULL. */
 char *check_choose_node(const struct check_cluster *k, const struct check_group *g,
                         struct data_import *im);
+
+/** check_has_same_image() - true if both have the same digest, or without one the same reference. */
+bool check_has_same_image(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b);
 
 /** check_is_plain() - true if a shell and the option --mount take @text as it is. */
 bool check_is_plain(const char *text);
@@ -90,8 +91,9 @@ void check_put_own_volume(struct sw_buf *out, const struct view *v, const struct
 
 /* Each adds the refusals of one file in the table of README.md to the services that are examined. */
 void refuse_apart(const struct check_cluster *k);
-void refuse_empty_starts(const struct check_cluster *k);
+void refuse_losses(const struct check_cluster *k);
 void refuse_other_stacks_volumes(const struct check_cluster *k);
+void refuse_other_stacks_folders(const struct check_cluster *k);
 /** place_imports() - complete k->deploy->imports. */
 void place_imports(const struct check_cluster *k);
 /** plan_copy() - complete k->deploy->copy. */

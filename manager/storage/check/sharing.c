@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
  * sharing.c - directories to which a second service begins to write. The services of one stack share them on
- * purpose, unless the stack file has dropped one. A volume that two stacks declare is refused. */
+ * purpose, unless the stack file has dropped one. A volume that two stacks declare is refused, and
+ * so is a folder to which both would write. */
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/rules/label.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
+#include "manager/storage/claims/alias.h"
 #include "manager/view/each.h"
+#include "manager/view/stack/stack.h"
 #include "manager/volume/bound_volume.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/node_mounts.h"
@@ -16,15 +19,14 @@
 #include "proto/data_mount.h"
 
 /* Only the files of a server are the same on all nodes. */
-static bool can_meet(const struct data_change *c, const Swarm__V1__ServiceSpec *other,
-                     const Swarm__V1__Mount *m)
+static bool can_meet(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                     const Swarm__V1__ServiceSpec *other, const Swarm__V1__Mount *m)
 {
     if (data_mount_kind(m) == DATA_MOUNT_EXTERNAL)
         return true;
-    view_each_node(node, c->view)
+    view_each_node(node, v)
     {
-        if (volume_drain_allows(c->next->task, node->n) &&
-            volume_drain_allows(other->task, node->n))
+        if (volume_drain_allows(spec->task, node->n) && volume_drain_allows(other->task, node->n))
             return true;
     }
     return false;
@@ -88,7 +90,7 @@ static void check_mount(const struct data_change *c, const Swarm__V1__Service *n
                 ? c->prunes
                 : stack != NULL && its_stack != NULL && strcmp(stack, its_stack) == 0)
             continue;
-        if (!can_meet(c, s->s->spec, m) || only_reads(s, data_mount_host_path(m)))
+        if (!can_meet(c->view, c->next, s->s->spec, m) || only_reads(s, data_mount_host_path(m)))
             continue;
         check_warn(
             a, sw_asprintf("services %s and %s can both write to %s, which is safe only if their "
@@ -250,6 +252,99 @@ void refuse_other_stacks_volumes(const struct check_cluster *k)
         for (size_t i = 0; s->is_examined && i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
             if (sw_strmap_get(&sources, c->mounts[i]->source) != NULL)
                 check_owner(k, s, c->mounts[i]);
+        }
+    }
+}
+
+/* ---- the folder of another stack ------------------------------------------------------------- */
+
+/* Return: a service of another stack that writes to the folder of @m; NULL if none does, or the stack of @s does already. */
+static const struct view_service *foreign_writer(const struct check_cluster *k,
+                                                 const struct check_service *s,
+                                                 const Swarm__V1__Mount *m)
+{
+    const char *stack = stack_name_of(s->spec->annotations);
+    const struct view_service *found = nullptr;
+
+    view_each_service(other, k->view)
+    {
+        const Swarm__V1__ServiceSpec *spec = other->s->spec;
+
+        if (!shared_mount_is_written_by(spec, m))
+            continue;
+        if (stack_owns(stack, spec->annotations))
+            return nullptr;
+        /* A volume with the same name is either external, or refused as a volume. */
+        if (found == nullptr && stack_name_of(spec->annotations) != nullptr &&
+            (m->type == SWARM__V1__MOUNT__TYPE__BIND ||
+             next_like(spec, m, &(size_t){ 0 }) == nullptr) &&
+            can_meet(k->view, s->spec, spec, m) && !only_reads(other, data_mount_host_path(m)))
+            found = other;
+    }
+    return found;
+}
+
+static void check_folder(const struct check_cluster *k, const struct check_service *s,
+                         const Swarm__V1__Mount *m)
+{
+    const char *stack = stack_name_of(s->spec->annotations);
+    const Swarm__V1__ServiceSpec *declared =
+        s->facts->declared != nullptr ? s->facts->declared : s->spec;
+    const struct view_service *writer = stack != nullptr ? foreign_writer(k, s, m) : nullptr;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *name = nullptr;
+    SW_CLEANUP(sw_free_ptr) char *own = nullptr;
+
+    if (writer == nullptr)
+        return;
+    sw_buf_printf(
+        &text,
+        "folder %s belongs to stack %s, and service %s would write to it too\n"
+        "  To use the same data in both stacks, mount it read-only. If their programs "
+        "expect another writer, you can instead give the service the label " SW_LABEL_MOUNT
+        "%s=shared, and a constraint unless all nodes have the same files there\n"
+        "  To start empty, mount another directory at %s in stack %s",
+        data_mount_host_path(m), stack_name_of(writer->s->spec->annotations),
+        s->spec->annotations->name, m->target, m->target, stack);
+    name = alias_name_of(k->view, declared, source_mount_at(declared, m->target), m->target);
+    own = name != nullptr && folder_is_name(name) ? sw_asprintf("%s-%s", name, stack) : nullptr;
+    if (own != nullptr && source_is_valid(own) && !source_is_known(k->view, own)) {
+        sw_buf_printf(&text, ", or run: swarm stack claim %s", stack);
+        check_put_word(&text, own);
+        check_put_word(&text, name);
+    }
+    check_refuse(s, sw_strdup(sw_buf_str(&text)));
+}
+
+/* Return: the key under which the mounts of the same folder meet, borrowed from @keys; NULL unless @m is a folder. */
+static const char *folder_key(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m,
+                              struct sw_strs *keys)
+{
+    const char *path = folder_path(spec->annotations, m);
+    char name[FOLDER_NAME_BYTES];
+
+    if (path == nullptr || !shared_mount_needs_one_writer(spec, m))
+        return nullptr;
+    sw_strs_add(keys, folder_name(path, name));
+    return keys->v[keys->n - 1];
+}
+
+void refuse_other_stacks_folders(const struct check_cluster *k)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs keys = {};
+    SW_CLEANUP(sw_map_fini) struct sw_map folders = {}; /* of the services outside the deploy */
+
+    for (size_t i = k->n; i-- > 0;) {
+        const struct check_service *s = &k->services[i];
+        const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+
+        for (size_t n = 0; n < c->n_mounts && n < CHECK_MOUNTS_MAX; n++) {
+            const char *key = folder_key(s->spec, c->mounts[n], &keys);
+
+            if (key != nullptr && i >= k->deploy->n_specs)
+                sw_strmap_set(&folders, key, c->mounts[n]);
+            else if (key != nullptr && s->is_examined && sw_strmap_get(&folders, key) != nullptr)
+                check_folder(k, s, c->mounts[n]);
         }
     }
 }

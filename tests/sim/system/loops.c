@@ -12,6 +12,7 @@
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/https/certs/records.h"
 #include "manager/service/address/address.h"
+#include "manager/storage/claims/claims.h"
 #include "manager/view/stack/stack.h"
 #include "proto/pb.h"
 #include "swarm/v1/webhook.pb-c.h"
@@ -247,6 +248,20 @@ static bool deploy_is_done(void)
     return stack_find(cluster.committed, "shop")->good == 1 && service("shop_web") != NULL;
 }
 
+static void request_volume(void)
+{
+    post(json_pack("{s:s,s:{s:s},s:{s:{s:s,s:[{s:s,s:s,s:s}]}}}", "Name", "wiki_db", "Labels",
+                   "com.docker.stack.namespace", "wiki", "TaskTemplate", "ContainerSpec", "Image",
+                   "stable:1", "Mounts", "Type", "volume", "Source", "wiki_data", "Target",
+                   "/data"),
+         "/services/create");
+}
+
+static bool volume_is_claimed(void)
+{
+    return claims_stored(cluster.committed, "wiki")->n_claims == 1;
+}
+
 static const struct loop_case {
     const char *row;
     void (*give_work)(void);
@@ -262,6 +277,7 @@ static const struct loop_case {
     { "addresses", drain_holder, address_has_moved },
     { "observed", set_clock_wrong, wrong_clock_is_stored },
     { "stacks", request_deploy, deploy_is_done },
+    { "claims", request_volume, volume_is_claimed },
 };
 
 /* ---- refusing the proposals of one loop ------------------------------------------------------ */

@@ -5,9 +5,13 @@
 #include "common/rules/label.h"
 #include "common/rules/service/project_files.h"
 #include "manager/storage/check/check.h"
+#include "manager/storage/claims/alias.h"
+#include "manager/storage/claims/decide.h"
+#include "manager/view/stack/stack.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/rename.h"
 #include "manager/volume/replicated/record.h"
+#include "manager/volume/shared_mount.h"
 #include "tests/unit/manager/volume/defaults.h"
 #include "tests/unit/manager/volume/fixture.h"
 
@@ -44,11 +48,16 @@ static const char *ask_about(Swarm__V1__Service *s, const char *dropped)
 static const char *refusals(struct data_deploy d, Swarm__V1__Service **services, size_t count)
 {
     Swarm__V1__ServiceSpec *specs[4];
+    struct data_facts facts[4] = {};
     struct sw_strs out[4] = { 0 };
     size_t len = 0;
 
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         specs[i] = services[i]->spec;
+        facts[i] = d.facts != nullptr ? d.facts[i] : facts[i];
+        facts[i].declared = aliases_apply(m.view, specs[i], false);
+    }
+    d.facts = facts;
     d.view = m.view;
     d.specs = specs;
     d.n_specs = count;
@@ -58,6 +67,7 @@ static const char *refusals(struct data_deploy d, Swarm__V1__Service **services,
         for (size_t k = 0; k < out[i].n; k++)
             len += (size_t)snprintf(answered + len, sizeof(answered) - len, "%s\n", out[i].v[k]);
         sw_strs_fini(&out[i]);
+        pb_free(facts[i].declared);
         pb_free(services[i]);
     }
     return answered;
@@ -131,6 +141,7 @@ static Swarm__V1__Service *declaring(Swarm__V1__Service *s)
 static Swarm__V1__Service *of_project(Swarm__V1__Service *s)
 {
     pb_set_string(&last_mount(s)->volume_subpath, SW_PROJECT_ROOT);
+    last_mount(s)->subpath_enabled = true;
     return volume_labelled(s, SW_LABEL_PROJECT_PATH, "./data");
 }
 
@@ -213,21 +224,169 @@ static void report_mount(uint64_t service, const char *host_path, Swarm__V1__Nod
     model_commit(&m, x);
 }
 
-/* ---- an empty start ------------------------------------------------------------------------- */
-
-static void renamed_volume_is_refused_until_the_new_one_is_created(void **state)
+static void import(uint64_t node, const char *name)
 {
-    (void)state;
-    deploy(with("s_db", "s_old"), "");
+    report(node, name, IDENTITY(.id = 7, .imported_ns = 1, .token = 9));
+    set_content(node, name, DATA);
+}
+
+static Swarm__V1__Service *with_option(Swarm__V1__Service *s, const char *key, const char *value)
+{
+    Swarm__V1__Label *option = pb_new(&swarm__v1__label__descriptor);
+
+    pb_set_string(&option->key, key);
+    pb_set_string(&option->value, value);
+    pb_add(&last_mount(s)->n_volume_driver_opts, &last_mount(s)->volume_driver_opts, option);
+    return s;
+}
+
+/* ---- the rule about a stack's data ----------------------------------------------------------- */
+
+static void update_claims(const char *stack)
+{
+    struct txn *x = model_begin(&m);
+
+    claims_update(m.view, stack, m.now_ns, x);
+    if (txn_len(x) > 0)
+        model_commit(&m, x);
+    else
+        txn_free(x);
+}
+
+/* Creates or updates @s as the API does, and then runs the leader's loop for claims. */
+static uint64_t apply(Swarm__V1__Service *s)
+{
+    SW_CLEANUP(sw_free_ptr) char *stack = sw_strdup(stack_name_of(s->spec->annotations));
+    const struct view_service *stored = view_service_by_name(m.view, s->spec->annotations->name);
+    uint64_t key;
+
+    pb_free(aliases_apply(m.view, s->spec, false));
+    if (stored != nullptr) {
+        model_delete(&m, stored->o->key);
+        run();
+    }
+    key = deploy(s, "");
+    update_claims(stack);
+    return key;
+}
+
+static void remove_service(const char *stack, const char *name)
+{
+    model_delete(&m, view_service_by_name(m.view, name)->o->key);
+    run();
+    update_claims(stack);
+}
+
+/* Runs the command in the last refusal's line "To @remedy". */
+static void obey(const char *remedy)
+{
+    const char *line = strstr(answered, remedy);
+    SW_CLEANUP(sw_free_ptr) char *command = nullptr;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs words = {};
+    SW_CLEANUP(claims_decision_fini) struct claims_decision d = { .view = m.view };
+    struct sw_err err;
+    struct txn *x;
+
+    assert_non_null(line);
+    line = strstr(line, "run: swarm stack ") + strlen("run: swarm stack ");
+    command = sw_strndup(line, strcspn(line, "\n"));
+    for (char *rest = command, *word; (word = strsep(&rest, " ")) != nullptr;)
+        sw_strs_add(&words, word);
+    d.stack = words.v[1];
+    d.all = claims_now(m.view, d.stack, m.now_ns);
+    for (size_t i = 2; i < words.n; i++) {
+        const bool passes = strcmp(words.v[0], "claim") == 0;
+
+        if ((passes ? claims_pass(&d, words.v[i], words.v[i + 1], &err)
+                    : claims_release(&d, words.v[i], &err)) < 0)
+            fail_msg("%s", err.msg);
+        i += passes;
+    }
+    claims_write(m.view, d.stack, d.all, x = model_begin(&m));
+    model_commit(&m, x);
+    update_claims(d.stack);
+}
+
+/* Return: the source that @s, which is freed, would get at /data; "none" without a mount. */
+static const char *source_for(Swarm__V1__Service *s)
+{
+    static char source[256];
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ServiceSpec *declared = aliases_apply(m.view, s->spec, false);
+    const Swarm__V1__Mount *mount = source_mount_at(s->spec, "/data");
+
+    (void)snprintf(source, sizeof(source), "%s%s%s", mount != nullptr ? mount->source : "none",
+                   mount != nullptr && *mount->volume_subpath != '\0' ? "/" : "",
+                   mount != nullptr ? mount->volume_subpath : "");
+    pb_free(s);
+    return source;
+}
+
+static Swarm__V1__Service *without_mount(const char *name)
+{
+    Swarm__V1__Service *s = with(name, "");
+
+    pb_free(last_mount(s));
+    s->spec->task->container->n_mounts = 0;
+    return s;
+}
+
+static Swarm__V1__Service *at(Swarm__V1__Service *s, const char *target)
+{
+    pb_set_string(&last_mount(s)->target, target);
+    return s;
+}
+
+static Swarm__V1__Service *alone(Swarm__V1__Service *s)
+{
+    pb_free(s->spec->annotations->labels[--s->spec->annotations->n_labels]);
+    return s;
+}
+
+/* A whole deploy that has only @s, and removes the services @dropped. */
+static const char *replacing(const char *dropped, Swarm__V1__Service *s)
+{
+    return refusals(
+        (struct data_deploy){ .dropped = dropped, .prunes = true, .scope = DATA_DEPLOY_WHOLE }, &s,
+        1);
+}
+
+/* Likewise, with an image whose only VOLUME is @path, or that has none if that is NULL. */
+static const char *with_image(const char *dropped, Swarm__V1__Service *s, const char *path)
+{
+    SW_CLEANUP(data_facts_fini) struct data_facts facts = { .knows_image = true };
+
+    if (path != nullptr)
+        sw_strs_add(&facts.image_volumes, path);
+    return refusals(
+        (struct data_deploy){
+            .dropped = dropped, .prunes = true, .scope = DATA_DEPLOY_WHOLE, .facts = &facts },
+        &s, 1);
+}
+
+static void renamed_volume_is_refused_until_its_claim_is_passed_on(void **)
+{
+    apply(with("s_db", "s_old"));
     assert_string_equal(request(with("s_db", "s_old")), "");
     assert_string_equal(
         request(with("s_db", "s_new")),
         "service s_db would start with the new, empty volume s_new at /data, while its data is in "
         "volume s_old on n0\n"
-        "  To continue with the data, keep the former mount, or run: swarm service stop s_db && "
-        "swarm volume export n0/s_old | swarm volume import n0/s_new && swarm service update "
-        "--detach --mount-add source=s_new,target=/data s_db && swarm service start s_db\n"
-        "  To start empty, run: swarm volume create s_new\n");
+        "  To continue with the data, run: swarm stack claim s s_old s_new\n"
+        "  To start empty, run: swarm stack release s s_db:s_old\n");
+    obey("To continue");
+    assert_string_equal(request(with("s_db", "s_new")), "");
+    assert_string_equal(source_for(with("s_db", "s_new")), "s_old");
+    assert_string_equal(source_for(with("s_cron", "s_new")), "s_old");
+    assert_string_equal(source_for(with("t_db", "s_new")), "s_new");
+    apply(with("s_db", "s_new"));
+    assert_string_equal(request(with("s_db", "s_old")), "");
+    expect(request(with("s_db", "s_third")), "swarm stack claim s s_old s_third\n");
+}
+
+static void volume_that_a_user_has_created_ends_the_refusal(void **)
+{
+    apply(with("s_db", "s_old"));
     report(n[1], "s_new", IDENTITY(.id = 7));
     set_content(n[1], "s_new", MOUNT_CONTENT(EMPTY));
     expect(request(with("s_db", "s_new")), "would start");
@@ -239,186 +398,394 @@ static void renamed_volume_is_refused_until_the_new_one_is_created(void **state)
                         "you remove it\n");
 }
 
-static void data_that_is_unwritten_disposable_or_still_mounted_refuses_nothing(void **state)
+static void return_to_data_that_was_left_is_refused(void **)
 {
-    (void)state;
-    deploy(with("s_db", "s_old"), "");
+    apply(with("s_db", "s_old"));
+    expect(request(with("s_db", "s_new")), "would start");
+    obey("To start empty");
+    assert_string_equal(request(with("s_db", "s_new")), "");
+    apply(with("s_db", "s_new"));
+    expect(
+        request(with("s_db", "s_old")),
+        "service s_db would return to the older data in volume s_old at /data, while its data is "
+        "in volume s_new on ");
+    obey("To continue");
+    assert_string_equal(source_for(with("s_db", "s_old")), "s_new");
+    assert_string_equal(request(with("s_db", "s_old")), "");
+}
+
+static void release_counts_once_and_only_for_its_service(void **)
+{
+    apply(with("s_db", "s_old"));
+    apply(with("s_cron", "s_old"));
+    expect(request(with("s_db", "s_new")), "would start");
+    obey("To start empty");
+    expect(request(with("s_cron", "s_new")), "would start");
+    apply(with("s_db", "s_new"));
+    expect(request(with("s_db", "s_old")), "swarm stack claim s s_new s_db:s_old:/data\n");
+    obey("To start empty");
+    apply(with("s_db", "s_old"));
+    expect(request(without_mount("s_db")), "would start without");
+}
+
+static void switch_to_other_data_and_removal_with_the_data_are_accepted(void **)
+{
+    apply(with("s_db", "s_data"));
+    apply(with("s_newdb", "s_data18"));
+    assert_string_equal(replacing("s_newdb", with("s_db", "s_data18")), "");
+    assert_string_equal(replacing("s_newdb", at(with("s_db", "s_data18"), "/")), "");
+    expect(replacing("", at(with("s_db", "s_empty"), "/")), "would start without its data");
+    assert_string_equal(replacing("s_newdb", with("s_db", "s_data")), "");
+    assert_string_equal(
+        with_image("s_db,s_newdb", imaged(without_mount("s_web"), "nginx"), nullptr), "");
+    assert_string_equal(replacing("s_db", with("s_pg", "s_data")), "");
+}
+
+static void lost_or_moved_mount_is_refused_and_can_be_kept(void **)
+{
+    Swarm__V1__Service *in_memory = with("s_db", "");
+
+    apply(with("s_db", "s_data"));
+    expect(request(at(with("s_db", "s_data"), "/")), "would start without its data at /data");
+    expect(answered, "  To start empty at /data, and have the data only at /, run: ");
+    expect(request(also(with("s_db", "s_new"), "s_data")), "the new, empty volume s_new");
+    last_mount(in_memory)->type = SWARM__V1__MOUNT__TYPE__TMPFS;
+    expect(request(in_memory), "would start without");
+    expect(with_image("", without_mount("s_db"), "/data"),
+           "run: swarm stack claim s s_data s_db:/data\n");
+    obey("To continue");
+    assert_string_equal(source_for(without_mount("s_db")), "s_data");
+    assert_string_equal(source_for(without_mount("s_web")), "none");
+    assert_string_equal(source_for(with("s_db", "s_other")), "s_other");
+    assert_string_equal(
+        source_for(labelled(without_mount("s_db"), "swarm.mount./data", "disposable")), "none");
+    assert_string_equal(request(without_mount("s_db")), "");
+    strcpy(answered, "run: swarm stack release s s_db:s_data");
+    obey("run");
+    assert_string_equal(source_for(without_mount("s_db")), "none");
+    assert_string_equal(request(without_mount("s_db")), "");
+}
+
+static void data_that_is_unwritten_or_disposable_refuses_nothing(void **)
+{
+    apply(with("s_db", "s_old"));
     assert_string_equal(
         request(labelled(with("s_db", "s_new"), "swarm.mount./data/", "disposable")), "");
-    assert_string_equal(request(also(with("s_db", "s_new"), "s_old")), "");
-    deploy(replicas(with("s_idle", "s_old"), 0), "");
+    apply(at(with("s_proxy", "s_logs"), "/var/log/nginx"));
+    assert_string_equal(request(without_mount("s_proxy")), "");
+    assert_string_equal(replacing("s_db", at(with("s_web", "s_access"), "/var/log")), "");
+    apply(replicas(with("s_idle", "s_old"), 0));
     assert_string_equal(request(with("s_idle", "s_new")), "");
     set_content(n[0], "s_old", MOUNT_CONTENT(EMPTY));
     assert_string_equal(request(with("s_db", "s_new")), "");
-    set_content(task(deploy(of_project(with("s_web", "s.old")), ""), 1)->node, "s.old",
+    assert_string_equal(request(without_mount("s_db")), "");
+    set_content(task(apply(of_project(with("s_web", "s.old"))), 1)->node, "s.old",
                 MOUNT_CONTENT(EMPTY));
     assert_string_equal(request(of_project(with("s_web", "s.new"))), "");
 }
 
-static void volume_that_another_service_mounts_is_not_called_unused(void **state)
+static void volume_that_another_service_mounts_is_not_called_unused(void **)
 {
-    (void)state;
-    deploy(with("s_db", "data"), "");
-    deploy(with("s_dump", "data"), "");
+    apply(with("s_db", "data"));
+    apply(with("s_dump", "data"));
     assert_string_equal(ask_about(build_service("s_dump", 1), ""), "");
 }
 
-static void all_writers_in_the_stack_are_switched_with_the_copy(void **state)
+static void services_with_one_renamed_volume_get_one_refusal(void **)
 {
-    (void)state;
-    deploy(declaring(with("s_web", "s_old")), "");
-    deploy(declaring(with("s_cron", "s_old")), "");
-    expect(request(declaring(with("s_web", "s_new"))), "swarm service stop s_web s_cron && ");
-    expect(answered, "--mount-add source=s_new,target=/data s_cron && ");
-    expect(request(with("s_web", "s_new")), "swarm service stop s_web && ");
-    expect(deploy_both(declaring(with("s_web", "s_new")), declaring(with("s_cron", "s_old"))),
-           "swarm service stop s_web && ");
+    apply(with("s_web", "s_old"));
+    apply(with("s_cron", "s_old"));
+    expect(deploy_both(with("s_web", "s_new"), with("s_cron", "s_new")),
+           "  To continue with the data, run: swarm stack claim s s_old s_new\n"
+           "  To start empty, run: swarm stack release s s_web:s_old s_cron:s_old\n");
 }
 
-static void each_slot_is_copied_on_its_own_node(void **state)
+static void claim_stands_for_all_slots(void **)
 {
-    (void)state;
-    deploy(replicas(with("s_db", "old-{{.Task.Slot}}"), 2), "");
-    expect(request(replicas(with("s_db", "new-{{.Task.Slot}}"), 2)),
-           "export n0/old-1 | swarm volume import n0/new-1 && swarm volume export n1/old-2 | ");
-    expect(answered, "swarm volume create new-1 && swarm volume create new-2\n");
+    apply(replicas(with("s_db", "old-{{.Task.Slot}}"), 2));
+    report(n[2], "new-1", IDENTITY(.id = 8, .requested = true));
+    expect(request(replicas(with("s_db", "new-{{.Task.Slot}}"), 2)), "empty volume new-2 ");
+    assert_string_equal(request(with("s_db", "new-{{.Task.Slot}}")), "");
+    expect(request(replicas(with("s_db", "new-{{.Task.Slot}}"), 2)), "in volume old-2 on n1\n");
+    obey("To continue");
+    assert_string_equal(source_for(with("s_db", "new-{{.Task.Slot}}")), "old-{{.Task.Slot}}");
 }
 
-static void mount_over_a_written_slot_volume_is_refused(void **state)
+static void mount_over_a_written_slot_volume_is_refused(void **)
 {
-    (void)state;
-    deploy(with("s_db", ""), "");
-    expect(request(with("s_db", "named")), "export n0/s_db.data.1 | swarm volume import n0/named ");
+    apply(with("s_db", ""));
+    expect(request(with("s_db", "named")), "claim s s_db.data.{{.Task.Slot}} named\n");
     assert_string_equal(request(with("s_db", "s_db.data.{{.Task.Slot}}")), "");
 }
 
-static void folder_is_copied_by_a_job_and_not_replaced_by_a_created_one(void **state)
+static void new_volume_of_the_image_above_written_data_is_refused(void **)
 {
-    uint64_t db = deploy(with("s_db", "/srv/db"), "");
+    apply(at(with("s_db", "s_data"), "/data/17"));
+    assert_string_equal(
+        with_image("", imaged(at(with("s_db", "s_data"), "/data/17"), "pg:18"), "/other"), "");
+    assert_string_equal(with_image("", at(with("s_db", "s_data"), "/data/17"), "/data"), "");
+    expect(with_image("", imaged(at(with("s_db", "s_data"), "/data/17"), "pg:18"), "/data"),
+           "a new, empty VOLUME of its image at /data, above /data/17");
+    obey("To continue");
+    assert_string_equal(
+        with_image("", imaged(at(with("s_db", "s_data"), "/data/17"), "pg:18"), "/data"), "");
+}
+
+static void renamed_service_is_refused_whatever_its_image_is_called(void **)
+{
+    apply(with("s_db", ""));
+    expect(with_image("s_db", imaged(without_mount("s_pg"), "s_pg:latest"), "/data"),
+           "while the data of service s_db is in volume s_db.data.1 on n0\n"
+           "  To continue with the data, run: swarm stack claim s s_db.data.{{.Task.Slot}} "
+           "s_pg:/data\n");
+    expect(replacing("s_db", imaged(without_mount("s_pg"), "unknown")), "if its image keeps data");
+    expect(with_image("s_db", without_mount("s_pg"), nullptr), "if its image keeps data");
+    obey("To continue");
+    assert_string_equal(replacing("s_db", without_mount("s_pg")), "");
+    remove_service("s", "s_db");
+    apply(without_mount("s_pg"));
+    expect(with_image("s_pg", without_mount("s_third"), "/data"),
+           "s_db.data.{{.Task.Slot}} s_third:/data\n");
+}
+
+static void service_that_names_the_slot_volumes_of_another_shares_them(void **)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *old = without_mount("s_db");
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *other = without_mount("s_d");
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *next = with("s_pg", "s_db.data.{{.Task.Slot}}");
+
+    assert_non_null(shared_mount_find(old->spec, next->spec));
+    assert_non_null(shared_mount_find(next->spec, old->spec));
+    assert_null(shared_mount_find(next->spec, other->spec));
+}
+
+static void name_whose_data_was_passed_on_is_not_shared_by_chance(void **)
+{
+    apply(with("s_db", "s_a"));
+    expect(request(with("s_db", "s_b")), "would start");
+    obey("To continue");
+    apply(with("s_db", "s_b"));
+    assert_string_equal(deploy_both(with("s_db", "s_b"), with("s_cron", "s_b")), "");
+    expect(deploy_both(with("s_db", "s_b"), with("s_cache", "s_a")),
+           "service s_cache would write to volume s_a at /data, which service s_db has taken over");
+    obey("To start empty");
+    assert_string_equal(deploy_both(with("s_db", "s_b"), with("s_cache", "s_a")), "");
+    assert_string_equal(source_for(with("s_cache", "s_a")), "s_a-2");
+    assert_string_equal(source_for(with("s_db", "s_b")), "s_a");
+    assert_string_equal(source_for(with("s_db", "s_a")), "s_a"); /* as "service update" sends it */
+}
+
+static void service_that_is_replaced_while_another_gets_an_empty_volume_is_refused(void **)
+{
+    apply(with("s_db", "{{.Service.Name}}"));
+    apply(at(with("s_mq", "s_queue"), "/queue"));
+    expect(replacing("s_db,s_mq", imaged(with("s_pg", "{{.Service.Name}}"), "redis")),
+           "  Also, the data of service s_mq is in volume s_queue on n1\n"
+           "  To continue with the data, run: swarm stack claim s s_db s_pg\n"
+           "  To start empty, run: swarm stack release s s_db s_queue\n");
+    obey("To start empty");
+    assert_string_equal(replacing("s_db,s_mq", with("s_pg", "{{.Service.Name}}")), "");
+}
+
+static void service_that_dockers_client_has_pruned_counts_at_the_same_path(void **)
+{
+    apply(without_mount("s_web"));
+    apply(with("s_db", "s_data"));
+    remove_service("s", "s_db");
+    assert_string_equal(request(at(with("s_mq", "s_queue"), "/queue")), "");
+    expect(request(with("s_pg", "s_pgdata")), "the data of the removed service s_db");
+    expect(request(without_mount("s_db")), "would start without its data");
+}
+
+static void folder_is_passed_on_and_not_replaced_by_a_created_one(void **)
+{
+    uint64_t db = apply(with("s_db", "/srv/db"));
     Swarm__V1__Service *created = with("s_db", "/srv/pg");
 
-    (void)state;
     assert_string_equal(request(with("s_db", "named")), "");
     report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA });
     run();
-    expect(request(with("s_db", "named")),
-           "--mount type=bind,source=/srv/db,target=/from,readonly ");
     assert_string_equal(request(with("s_db", "/srv/pg")), "");
     last_mount(created)->create_mountpoint = true;
-    expect(request(created), "--mount-add type=bind,source=/srv/pg,target=/data s_db\n");
+    expect(request(created), "swarm stack claim s /srv/db /srv/pg\n");
+    expect(request(with("s_db", "named")), "swarm stack claim s /srv/db named\n");
+    obey("To continue");
+    assert_string_equal(source_for(with("s_db", "named")), "/srv/db");
     expect(ask((struct data_change){ .node = view_node(m.view, n[0]) }),
            "the only copy of folder /srv/db: service s_db waits");
 }
 
-static void words_that_a_shell_would_interpret_are_put_into_no_command(void **state)
+static void relative_mount_passes_its_files_on_but_needs_a_copy_of_a_plain_volume(void **)
 {
-    Swarm__V1__Service *old = with("s_db", "s_old"), *next = with("s_db", "s_new");
-
-    (void)state;
-    pb_set_string(&last_mount(old)->target, "/my data");
-    pb_set_string(&last_mount(next)->target, "/my data");
-    deploy(old, "");
-    expect(request(next),
-           "keep the former mount\n  To start empty, run: swarm volume create s_new");
+    import(n[1], "s.data");
+    apply(of_project(with("s_web", "s.data")));
+    expect(request(with("s_web", "s_files")), "swarm stack claim s s.data s_files\n");
+    obey("To continue");
+    assert_string_equal(source_for(with("s_web", "s_files")), "s.data/files");
+    apply(with("s_db", "s_rows"));
+    expect(request(of_project(with("s_db", "s.rows"))),
+           "or run: swarm stack stop s && swarm volume export n0/s_rows | swarm volume import "
+           "n0/s.rows\n");
 }
 
-static void renamed_stack_is_refused_but_a_second_one_is_not(void **state)
+static void words_that_a_shell_would_interpret_are_quoted(void **)
 {
-    uint64_t db = deploy(with("old_db", "old_data"), "");
+    apply(at(with("s_db", "s_old"), "/my data"));
+    expect(request(without_mount("s_db")), "swarm stack claim s s_old 's_db:/my data'\n");
+}
 
-    (void)state;
+static void service_outside_a_stack_continues_with_a_copy(void **)
+{
+    deploy(replicas(alone(with("db", "old-{{.Task.Slot}}")), 2), "");
+    assert_string_equal(request(alone(without_mount("db"))), "");
+    expect(request(replicas(alone(with("db", "new-{{.Task.Slot}}")), 2)),
+           "  To continue with the data, keep the former mount, or run: swarm service stop db && "
+           "swarm volume export n0/old-1 | swarm volume import n0/new-1 && swarm volume export "
+           "n1/old-2 | swarm volume import n1/new-2 && swarm service update --detach --mount-add "
+           "source=new-{{.Task.Slot}},target=/data db && swarm service start db\n"
+           "  To start empty, run: swarm volume create new-1 && swarm volume create new-2\n");
+}
+
+static enum data_project project_is(const void *project, const char *)
+{
+    return *(const enum data_project *)project;
+}
+
+static const char *deploy_from(enum data_project project, Swarm__V1__Service *s)
+{
+    return refusals((struct data_deploy){ .scope = DATA_DEPLOY_WHOLE,
+                                          .project_of = project_is,
+                                          .arg = &project },
+                    &s, 1);
+}
+
+static void renamed_stack_is_refused_also_beside_staging(void **)
+{
+    apply(also(with("old_db", "old_data"), "old_log"));
+    apply(also(with("staging_db", "staging_data"), "staging_log"));
     assert_string_equal(request(with("new_db", "new_data")), "");
-    model_delete(&m, db);
-    run();
-    deploy(with("new_web", "new_logs"), ""); /* Docker's client has got that far */
+    remove_service("old", "old_db");
+    apply(with("new_web", "new_logs")); /* Docker's client has got that far */
     assert_string_equal(
-        request(with("new_db", "new_data")),
+        request(also(with("new_db", "new_data"), "new_log")),
         "service new_db would start with the new, empty volume new_data at /data, while the data "
-        "of "
-        "the removed stack old is in volume old_data on n0\n"
-        "  To continue with the data, deploy the stack as old, or run: swarm volume export "
-        "n0/old_data | swarm volume import n0/new_data\n"
-        "  To start empty, run: swarm volume create new_data\n");
-    assert_string_equal(request(with("new_cache", "new_data")), "");
-    assert_string_equal(request(with("old_db", "old_data")), "");
-    assert_string_equal(request(with("new_db", "old_data")), "");
-    deploy(imaged(with("other_db", "other_data"), "mysql"), "");
-    expect(request(with("new_db", "new_data")), "removed stack old");
-    deploy(with("live_db", "live_data"), "");
+        "of the removed stack old is in volume old_data on n0\n"
+        "  Also, service new_db would start with the new, empty volume new_log at /also, while the "
+        "data of the removed stack old is in volume old_log on n0\n"
+        "  To continue with the data, run: swarm stack claim new old_data new_data old_log "
+        "new_log\n"
+        "  To start empty, run: swarm stack release new old_data old_log\n");
+    obey("To continue");
+    assert_string_equal(request(also(with("old_db", "old_data"), "old_log")), "");
+    assert_string_equal(request(with("staging_cache", "staging_data2")), "");
+    expect(request(with("third_db", "third_data")), "removed stack old");
+    apply(also(with("new_db", "new_data"), "new_log"));
+    assert_int_equal(claims_stored(m.view, "old")->n_claims, 0);
+    assert_string_equal(request(with("third_db", "third_data")), "");
+}
+
+static void removed_stack_concerns_only_new_stacks_of_its_project(void **)
+{
+    apply(with("old_db", "old_data"));
+    remove_service("old", "old_db");
+    assert_string_equal(deploy_from(DATA_PROJECT_OTHER, with("new_db", "new_data")), "");
+    assert_string_equal(deploy_from(DATA_PROJECT_UNKNOWN, with("new_db", "new_rows")), "");
+    expect(deploy_from(DATA_PROJECT_UNKNOWN, with("new_pg", "new_data")), "removed stack old");
+    assert_string_equal(deploy_from(DATA_PROJECT_SAME, with("new_db", "old_data")), "");
+    assert_string_equal(deploy_both(with("new_db", "new_data"), with("new_dump", "old_data")), "");
+    expect(deploy_from(DATA_PROJECT_SAME, at(with("new_pg", "new_rows"), "/rows")),
+           "removed stack old");
+    obey("To start empty");
+    assert_string_equal(deploy_from(DATA_PROJECT_SAME, with("new_db", "new_data")), "");
+    expect(deploy_from(DATA_PROJECT_SAME, with("third_db", "third_data")), "removed stack old");
+    expect(deploy_from(DATA_PROJECT_SAME, with("old_pg", "old_rows")),
+           "the removed service old_db");
+}
+
+static void stack_that_was_a_copy_causes_no_refusal(void **)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__StackClaims *all = nullptr;
+    struct txn *x;
+
+    apply(with("copy_db", "copy_data"));
+    all = claims_now(m.view, "copy", m.now_ns);
+    all->is_copy = true;
+    claims_write(m.view, "copy", all, x = model_begin(&m));
+    model_commit(&m, x);
+    remove_service("copy", "copy_db");
+    assert_string_equal(deploy_from(DATA_PROJECT_SAME, with("new_db", "new_data")), "");
+}
+
+static void claims_end_with_the_data_of_a_removed_stack(void **)
+{
+    apply(with("s_db", "s_data"));
+    remove_service("s", "s_db");
+    assert_int_equal(claims_stored(m.view, "s")->claims[0]->state, CLAIM_STATE(ORPHANED));
+    vanish(n[0], true);
+    run();
+    update_claims("s");
+    assert_null(resource_find(m.view, RESOURCE_STACK_CLAIMS, "s"));
+}
+
+static void stack_that_was_removed_without_claims_is_known_by_its_names(void **)
+{
+    model_delete(&m, deploy(with("old_db", "old_data"), ""));
+    run();
+    assert_string_equal(request(with("new_db", "new_rows")), "");
+    expect(request(with("new_db", "new_data")), "swarm stack claim new old_data new_data\n");
+    obey("To continue");
     assert_string_equal(request(with("new_db", "new_data")), "");
 }
 
-static void renamed_stack_is_refused_for_its_replicated_volume(void **state)
+static void renamed_stack_is_refused_for_its_replicated_volume(void **)
 {
     Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
     Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
-    Swarm__V1__Service *old = with("old_db", "old_data");
     struct txn *x = model_begin(&m);
+    uint64_t db;
 
-    (void)state;
     config.primary = n[0];
     record.config = &config;
     record.primary_hostname = (char[]){ "n0" };
-    record.labels = old->spec->annotations->labels;
-    record.n_labels = old->spec->annotations->n_labels;
     (void)resource_create(x, RESOURCE_REPLICATED_VOLUME, "old_data", &record);
     model_commit(&m, x);
-    expect(request(with("new_db", "new_data")), "deploy the stack as old");
-    assert_string_equal(request(with("new_db", "new_logs")), "");
-    assert_string_equal(request(with("new_db", "old_data")), "");
-    assert_string_equal(request(with("old_db", "old_data")), "");
-    (void)model_create(&m, VIEW_SERVICE, old);
+    db = model_create(&m, VIEW_SERVICE, with("old_db", "old_data"));
+    update_claims("old");
     assert_string_equal(request(with("new_db", "new_data")), "");
+    model_delete(&m, db);
+    update_claims("old");
+    expect(request(with("new_db", "new_data")), "swarm stack claim new old_data new_data\n");
+    assert_string_equal(request(with("new_db", "new_logs")), "");
 }
 
-static void service_that_is_renamed_with_its_volume_is_refused(void **state)
+static void stack_does_not_start_empty_beside_an_import_with_another_prefix(void **)
 {
-    const struct data_deploy d = { .dropped = "s_db", .prunes = true };
-
-    (void)state;
-    deploy(with("s_db", "{{.Service.Name}}"), "");
-    expect(refusals(d, (Swarm__V1__Service *[]){ with("s_pg", "{{.Service.Name}}") }, 1),
-           "run: swarm service stop s_db && swarm volume export n0/s_db | swarm volume import "
-           "n0/s_pg\n");
-    assert_string_equal(
-        refusals(d, (Swarm__V1__Service *[]){ imaged(with("s_pg", "s_pg"), "redis") }, 1), "");
-}
-
-static void import(uint64_t node, const char *name)
-{
-    report(node, name, IDENTITY(.id = 7, .imported_ns = 1, .token = 9));
-    set_content(node, name, DATA);
-}
-
-static void stack_does_not_start_empty_beside_an_import_with_another_prefix(void **state)
-{
-    (void)state;
-    deploy(with("s_web", "s_logs"), "");
+    apply(with("s_web", "s_logs"));
     import(n[1], "old_data");
     import(n[2], "files");
     assert_string_equal(
         request(with("s_db", "s_data")),
         "service s_db would start with the new, empty volume s_data at /data, while imported data "
-        "that "
-        "no service uses is in volume old_data on n1\n"
-        "  To continue with the data, mount that volume, or run: swarm volume export n1/old_data | "
-        "swarm volume import n1/s_data\n"
-        "  To start empty, run: swarm volume create s_data\n");
+        "that no service uses is in volume old_data on n1\n"
+        "  To continue with the data, run: swarm stack claim s old_data s_data\n"
+        "  To start empty, run: swarm stack release s old_data\n");
     expect(request(also(with("s_web", "s_logs"), "s_files")),
-           "export n2/files | swarm volume import n2/s_files\n");
+           "swarm stack claim s files s_files\n");
+    obey("To start empty");
+    assert_string_equal(request(also(with("s_web", "s_logs"), "s_files")), "");
+    expect(request(with("t_web", "t_files")), "in volume files on n2");
     assert_string_equal(request(with("s_db", "s_other")), "");
     assert_string_equal(request(with("old_db", "old_data")), "");
     assert_string_equal(deploy_both(with("s_db", "s_data"), with("s_dump", "old_data")), "");
     import(n[1], "s_db_rows");
     assert_string_equal(request(with("s_db", "s_rows")), "");
-    deploy(with("old_db", "old_data"), "");
+    apply(with("old_db", "old_data"));
     assert_string_equal(request(with("s_db", "s_data")), "");
 }
 
-static void import_that_no_task_has_used_is_not_renamed_away(void **state)
+static void import_that_no_task_has_used_is_not_renamed_away(void **)
 {
-    (void)state;
-    deploy(replicas(with("s_db", "rows"), 0), "");
+    apply(replicas(with("s_db", "rows"), 0));
     import(n[1], "rows");
     expect(request(with("s_db", "other")), "its data is in volume rows on n1");
 }
@@ -434,21 +801,59 @@ static void service_whose_constraints_exclude_its_import_does_not_start_empty(vo
     expect(t->status->err, "swarm volume move rows NODE");
 }
 
-static void label_that_changes_the_name_of_a_volume_is_a_rename(void **state)
+static void label_that_changes_the_name_of_a_volume_is_a_rename(void **)
 {
     const char *source = "{{index .Service.Labels \"v\"}}";
 
-    (void)state;
-    deploy(labelled(with("s_db", source), "v", "one"), "");
+    apply(labelled(with("s_db", source), "v", "one"));
     expect(request(labelled(with("s_db", source), "v", "two")), "its data is in volume one on n0");
 }
 
-static void deploy_that_mounts_the_former_volume_too_is_accepted(void **state)
+static void malformed_decisions_are_refused(void **)
 {
-    (void)state;
-    model_delete(&m, deploy(with("old_db", "old_data"), ""));
+    static const char *const words[][2] = {
+        { "", "s_new" },           { "s_old", "" },          { "a b", "s_new" },
+        { "s_old", ":/data" },     { "s_old", "s_db:data" }, { "s_old", "db:/data" },
+        { "s_old", "s_db:a b:/" }, { "s_old", "s_db:" },     { "t_data", "s_new" },
+    };
+    SW_CLEANUP(claims_decision_fini) struct claims_decision d = { .stack = "s" };
+    struct sw_err err;
+
+    apply(with("s_db", "s_old"));
+    apply(with("t_db", "t_data"));
+    d.view = m.view;
+    d.all = claims_now(m.view, "s", m.now_ns);
+    for (size_t i = 0; i < SW_ARRAY_LEN(words); i++)
+        if (claims_pass(&d, words[i][0], words[i][1], &err) == 0)
+            fail_msg("accepted: %s %s", words[i][0], words[i][1]);
+    assert_int_equal(claims_release(&d, "s_typo", &err), SW_E_NOT_FOUND);
+    assert_int_equal(claims_release(&d, "s_web:s_old", &err), SW_E_NOT_FOUND);
+    assert_int_equal(claims_release(&d, "s_db:", &err), SW_E_INVALID);
+    assert_int_equal(d.all->n_aliases, 0);
+}
+
+static void folder_of_another_stack_is_refused_unless_shared(void **)
+{
+    uint64_t db = apply(with("live_db", "/srv/db"));
+
+    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA, .unchanged = true });
+    assert_string_equal(request(with("test_db", "/srv/db")), "");
+    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA });
     run();
-    assert_string_equal(deploy_both(with("new_db", "new_data"), with("new_dump", "old_data")), "");
+    assert_string_equal(request(reading(with("test_db", "/srv/db"))), "");
+    assert_string_equal(
+        request(labelled(with("test_db", "/srv/db"), "swarm.mount./data", "shared")), "");
+    assert_string_equal(request(with("live_dump", "/srv/db")), "");
+    expect(request(with_option(
+               with_option(with_option(with("test_db", "test_data"), "device", "/srv/db"), "o",
+                           "bind"),
+               "type", "none")),
+           "belongs to stack live");
+    expect(request(with("test_db", "/srv/db/")),
+           "folder /srv/db/ belongs to stack live, and service test_db would write to it too\n");
+    obey("To start empty");
+    assert_string_equal(source_for(with("test_db", "/srv/db")), "/srv/db-test");
+    assert_string_equal(request(with("test_db", "/srv/db")), "");
 }
 
 /* ---- one name is one volume ------------------------------------------------------------------ */
@@ -644,16 +1049,6 @@ static void replicas_that_are_kept_together_are_named_once(void **state)
     assert_string_equal(ask_about(replicas(with("s_db", "db-{{.Task.Slot}}"), 2), ""), "");
     deploy(replicas(with("s_two", "two"), 2), "");
     assert_string_equal(ask_about(replicas(with("s_two", "two"), 3), ""), "");
-}
-
-static Swarm__V1__Service *with_option(Swarm__V1__Service *s, const char *key, const char *value)
-{
-    Swarm__V1__Label *option = pb_new(&swarm__v1__label__descriptor);
-
-    pb_set_string(&option->key, key);
-    pb_set_string(&option->value, value);
-    pb_add(&last_mount(s)->n_volume_driver_opts, &last_mount(s)->volume_driver_opts, option);
-    return s;
 }
 
 static Swarm__V1__Service *replicating(Swarm__V1__Service *s)
@@ -954,22 +1349,39 @@ static void renamed_service_waits_for_the_stopping_task_in_its_folder(void **sta
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(renamed_volume_is_refused_until_the_new_one_is_created),
-        T(data_that_is_unwritten_disposable_or_still_mounted_refuses_nothing),
+        T(renamed_volume_is_refused_until_its_claim_is_passed_on),
+        T(volume_that_a_user_has_created_ends_the_refusal),
+        T(return_to_data_that_was_left_is_refused),
+        T(release_counts_once_and_only_for_its_service),
+        T(switch_to_other_data_and_removal_with_the_data_are_accepted),
+        T(lost_or_moved_mount_is_refused_and_can_be_kept),
+        T(data_that_is_unwritten_or_disposable_refuses_nothing),
         T(volume_that_another_service_mounts_is_not_called_unused),
-        T(all_writers_in_the_stack_are_switched_with_the_copy),
-        T(each_slot_is_copied_on_its_own_node),
+        T(services_with_one_renamed_volume_get_one_refusal),
+        T(claim_stands_for_all_slots),
         T(mount_over_a_written_slot_volume_is_refused),
-        T(folder_is_copied_by_a_job_and_not_replaced_by_a_created_one),
-        T(words_that_a_shell_would_interpret_are_put_into_no_command),
-        T(renamed_stack_is_refused_but_a_second_one_is_not),
+        T(new_volume_of_the_image_above_written_data_is_refused),
+        T(renamed_service_is_refused_whatever_its_image_is_called),
+        T(service_that_names_the_slot_volumes_of_another_shares_them),
+        T(name_whose_data_was_passed_on_is_not_shared_by_chance),
+        T(service_that_is_replaced_while_another_gets_an_empty_volume_is_refused),
+        T(service_that_dockers_client_has_pruned_counts_at_the_same_path),
+        T(folder_is_passed_on_and_not_replaced_by_a_created_one),
+        T(relative_mount_passes_its_files_on_but_needs_a_copy_of_a_plain_volume),
+        T(words_that_a_shell_would_interpret_are_quoted),
+        T(service_outside_a_stack_continues_with_a_copy),
+        T(renamed_stack_is_refused_also_beside_staging),
+        T(removed_stack_concerns_only_new_stacks_of_its_project),
+        T(stack_that_was_a_copy_causes_no_refusal),
+        T(claims_end_with_the_data_of_a_removed_stack),
+        T(stack_that_was_removed_without_claims_is_known_by_its_names),
         T(renamed_stack_is_refused_for_its_replicated_volume),
-        T(service_that_is_renamed_with_its_volume_is_refused),
         T(stack_does_not_start_empty_beside_an_import_with_another_prefix),
         T(import_that_no_task_has_used_is_not_renamed_away),
         T(service_whose_constraints_exclude_its_import_does_not_start_empty),
         T(label_that_changes_the_name_of_a_volume_is_a_rename),
-        T(deploy_that_mounts_the_former_volume_too_is_accepted),
+        T(malformed_decisions_are_refused),
+        T(folder_of_another_stack_is_refused_unless_shared),
         T(services_with_data_on_different_nodes_cannot_share_a_volume),
         T(folder_connects_services_only_once_it_is_written),
         T(replicas_with_data_on_different_nodes_cannot_share_a_volume),

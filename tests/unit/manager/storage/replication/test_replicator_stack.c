@@ -16,6 +16,7 @@
 #include "manager/api/stack/replicate.h"
 #include "manager/service/exclusive/labels.h"
 #include "manager/storage/check/check.h"
+#include "manager/storage/claims/claims.h"
 #include "manager/view/job/one_off.h"
 #include "manager/view/slot_mount.h"
 #include "manager/volume/node_mounts.h"
@@ -369,12 +370,17 @@ static void assert_refused(const char *stack_name, const char *name, const char 
 static void new_name_is_refused_for_a_replicated_image_volume(void **state)
 {
     const uint64_t db = deploy_with_replicated_image_volume(build_service("shop_db", 1));
+    struct txn *x;
 
     (void)state;
-    assert_refused("shop", "shop_cache", "shop_db", "keep the name of the service");
+    assert_refused("shop", "shop_cache", "shop_db",
+                   "claim shop shop_db.data.{{.Task.Slot}} shop_cache:/data\n");
+    claims_update(w.m.view, "shop", w.m.now_ns, x = model_begin(&w.m));
+    model_commit(&w.m, x);
     model_delete(&w.m, db);
     world_run(&w, 5);
-    assert_refused("store", "store_db", NULL, "deploy the stack as shop");
+    assert_refused("store", "store_db", NULL,
+                   "claim store shop_db.data.{{.Task.Slot}} store_db:/data\n");
 }
 
 static void task_waits_while_its_image_volume_becomes_local(void **state)

@@ -1,0 +1,397 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * losses.c - a service that stays must find its data where it had written it. */
+#include "manager/storage/check/losses.h"
+
+#include <string.h>
+
+#include "common/base/array.h"
+#include "common/rules/service/container_path.h"
+#include "manager/storage/claims/alias.h"
+#include "manager/view/each.h"
+#include "manager/view/predicates.h"
+#include "manager/view/slot_mount.h"
+#include "manager/view/stack/stack.h"
+#include "manager/volume/folder.h"
+#include "manager/volume/policy.h"
+#include "proto/data_mount.h"
+#include "proto/pb.h"
+
+static constexpr size_t LOSSES_MAX = 256; /* the next request is told of the others */
+
+static void losses_fini(struct losses *all)
+{
+    pb_free(all->now);
+    pb_free(all->next);
+    pb_free(all->more);
+    sw_map_fini(&all->services);
+    sw_free(all->v);
+}
+
+void losses_add(struct losses *all, struct loss l)
+{
+    if (all->n == LOSSES_MAX)
+        return;
+    sw_array_grow(all->v, all->n, 1);
+    all->v[all->n++] = l;
+}
+
+bool losses_has_files(const struct losses *all, const Swarm__V1__StackClaim *place, uint64_t slot)
+{
+    const struct data_deploy *d = all->k->deploy;
+    SW_CLEANUP(sw_free_ptr) char *name = source_in_slot(place->source, slot);
+
+    for (size_t i = 0; i < d->n_imports; i++) {
+        if (strcmp(d->imports[i].volume, name) == 0)
+            return true;
+    }
+    /* Only its node knows what a new folder contains. Unless it may create it, it rejects a missing one. */
+    return (folder_is_name(name) && !place->mount->create_mountpoint) ||
+           source_exists(d->view, name);
+}
+
+bool losses_is_mounted_by(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                          const char *source)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs paths = {};
+
+    for (size_t i = 0; i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++)
+        sw_strs_add(&paths, c->mounts[i]->target);
+    local_volume_slot_paths(v, spec, &paths);
+    for (size_t i = 0; i < paths.n; i++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *own = source_of(v, spec, source_mount_at(spec, paths.v[i]), paths.v[i]);
+
+        if (own != nullptr && strcmp(own, source) == 0)
+            return true;
+    }
+    return false;
+}
+
+char *losses_declared_name(const struct losses *all, const struct check_service *s,
+                           const char *target)
+{
+    const Swarm__V1__ServiceSpec *spec =
+        s->facts->declared != nullptr ? s->facts->declared : s->spec;
+    char *name = alias_name_of(all->k->view, spec, source_mount_at(spec, target), target);
+
+    return name != nullptr ? name : sw_strdup("");
+}
+
+static const Swarm__V1__StackClaim *claim_at(const Swarm__V1__StackClaims *claims,
+                                             const char *service, const char *target)
+{
+    for (size_t i = 0; i < claims->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = claims->claims[i];
+
+        if (c->state != CLAIM_STATE(LEFT) && strcmp(c->service, service) == 0 &&
+            sw_container_path_equal(c->target, target))
+            return c;
+    }
+    return nullptr;
+}
+
+/* ---- what a service finds in the place of its data ------------------------------------------- */
+
+static bool has_image_volume(const struct check_service *s, const char *target)
+{
+    for (size_t i = 0; i < s->facts->image_volumes.n; i++) {
+        if (sw_container_path_equal(s->facts->image_volumes.v[i], target))
+            return true;
+    }
+    return false;
+}
+
+/* The users of a home also show what a service had before its stack had claims. */
+static bool has_left(const struct losses *all, const struct check_service *s, const char *source,
+                     const char *name)
+{
+    const char *service = s->spec->annotations->name;
+    const Swarm__V1__Volume *record = volume_record(all->k->view, name);
+    bool has_used = claims_find(all->now, service, source, CLAIM_STATE(LEFT)) != nullptr;
+
+    for (size_t i = 0; record != nullptr && i < record->n_copies; i++)
+        has_used |= volume_users_find(record->copies[i]->users, record->copies[i]->n_users,
+                                      service) != nullptr;
+    return has_used && source_data_node(all->k->view, name, nullptr) != 0 &&
+           claims_find(all->now, service, source, CLAIM_STATE(ORPHANED)) == nullptr &&
+           (s->stored == nullptr ||
+            !losses_is_mounted_by(all->k->view, s->stored->s->spec, source));
+}
+
+/* A read-only mount is a place too. Return: owned by @all; NULL if the cluster keeps nothing there. */
+static const Swarm__V1__StackClaim *place_at(struct losses *all, const struct check_service *s,
+                                             const Swarm__V1__Mount *m, const char *target)
+{
+    SW_CLEANUP(sw_free_ptr) char *source = source_of(all->k->view, s->spec, m, target);
+    Swarm__V1__StackClaim *place;
+
+    if (source == nullptr)
+        return nullptr;
+    place = pb_new(&swarm__v1__stack_claim__descriptor);
+    pb_set_string(&place->source, source);
+    place->mount = m != nullptr ? pb_clone(m) : nullptr;
+    pb_add(&all->more->n_claims, &all->more->claims, place);
+    return place;
+}
+
+static void compare_slots(struct losses *all, struct loss l, const Swarm__V1__StackClaim *place)
+{
+    const struct view *v = all->k->view;
+    const uint64_t last = check_last_slot(l.service->spec);
+
+    for (uint64_t slot = check_first_slot(l.service->spec);
+         slot <= last && (l.data = claim_data(v, l.claim, slot)).node != 0 && l.data.slot <= last;
+         slot = l.data.slot + 1) {
+        SW_CLEANUP(sw_free_ptr) char *had = source_in_slot(l.claim->source, l.data.slot);
+        SW_CLEANUP(sw_free_ptr) char *gets = source_in_slot(place->source, l.data.slot);
+
+        if (strcmp(had, gets) == 0)
+            continue;
+        /* Only a stack can store the decision to return. */
+        l.kind = all->stack != nullptr && has_left(all, l.service, place->source, gets)
+                     ? LOSS_OLDER
+                     : LOSS_EMPTY;
+        if (l.kind == LOSS_OLDER || !losses_has_files(all, place, l.data.slot)) {
+            l.source = place->source;
+            losses_add(all, l);
+            return;
+        }
+    }
+}
+
+/* A slot volume that an image's VOLUME has caused stays mounted whatever the next image declares. */
+static bool keeps_without_mount(const struct losses *all, const struct check_service *s,
+                                const Swarm__V1__StackClaim *c)
+{
+    SW_CLEANUP(sw_free_ptr) char *own = slot_mount_source(s->spec, c->target);
+
+    return strcmp(own, c->source) == 0 &&
+           (has_image_volume(s, c->target) ||
+            claim_at(all->next, s->spec->annotations->name, c->target) != nullptr);
+}
+
+/* True if the path of @c is now in a new mount above it, which has other existing data. */
+static bool is_switched_above(struct losses *all, const struct check_service *s,
+                              const Swarm__V1__StackClaim *c)
+{
+    const Swarm__V1__ContainerSpec *container = s->spec->task->container;
+    const Swarm__V1__Mount *above = nullptr;
+    const Swarm__V1__StackClaim *place;
+    SW_CLEANUP(sw_free_ptr) char *name = nullptr;
+
+    for (size_t i = 0; i < container->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
+        const Swarm__V1__Mount *m = container->mounts[i];
+
+        if (sw_container_path_contains(m->target, c->target) &&
+            (above == nullptr || sw_container_path_contains(above->target, m->target)))
+            above = m;
+    }
+    place = above != nullptr ? place_at(all, s, above, above->target) : nullptr;
+    if (place == nullptr || has_image_volume(s, c->target))
+        return false;
+    name = source_in_slot(place->source, check_first_slot(s->spec));
+    return strcmp(place->source, c->source) != 0 &&
+           claim_at(all->now, c->service, above->target) == nullptr &&
+           source_exists(all->k->view, name) && !has_left(all, s, place->source, name);
+}
+
+/* Images move their VOLUME up when they change where the data is, as PostgreSQL 18 has. */
+static void check_new_volumes(struct losses *all, struct loss l)
+{
+    const struct check_service *s = l.service;
+
+    for (size_t i = 0; s->stored != nullptr && !check_has_same_image(s->spec, s->stored->s->spec) &&
+                       i < s->facts->image_volumes.n;
+         i++) {
+        const char *path = s->facts->image_volumes.v[i];
+        const Swarm__V1__StackClaim *place;
+
+        if (!sw_container_path_contains(path, l.target) ||
+            sw_container_path_equal(path, l.target) ||
+            !source_is_unnamed(source_mount_at(s->spec, path)) ||
+            claim_at(all->now, s->spec->annotations->name, path) != nullptr ||
+            (place = place_at(all, s, nullptr, path)) == nullptr)
+            continue;
+        l.data = claim_data(all->k->view, l.claim, 0);
+        if (l.data.node == 0 || losses_has_files(all, place, l.data.slot))
+            continue;
+        l.kind = LOSS_COVERED;
+        l.target = path;
+        l.source = place->source;
+        losses_add(all, l);
+        return;
+    }
+}
+
+static void check_claim(struct losses *all, const struct check_service *s,
+                        const Swarm__V1__StackClaim *c)
+{
+    const Swarm__V1__Mount *m = source_mount_at(s->spec, c->target);
+    const Swarm__V1__Mount at = { .target = c->target };
+    const Swarm__V1__StackClaim *place;
+    struct loss l = { .service = s, .target = c->target, .claim = c };
+    const size_t n = all->n;
+
+    if (c->is_released || !volume_policy_follows(s->spec) ||
+        !folder_mount_is_data(s->spec->annotations, &at))
+        return;
+    if (m == nullptr && !keeps_without_mount(all, s, c) && is_switched_above(all, s, c))
+        return;
+    if (m != nullptr ? m->type == SWARM__V1__MOUNT__TYPE__TMPFS : !keeps_without_mount(all, s, c)) {
+        l.kind = LOSS_NOTHING;
+        l.data = claim_data(all->k->view, c, 0);
+        /* Outside a stack there is no file that could have lost a line: the user has typed --mount-rm. */
+        if (l.data.node != 0 && all->stack != nullptr)
+            losses_add(all, l);
+    } else if ((place = place_at(all, s, m, c->target)) != nullptr) {
+        compare_slots(all, l, place);
+    }
+    if (all->n == n && all->stack != nullptr)
+        check_new_volumes(all, l);
+}
+
+/* ---- a name whose data was passed on --------------------------------------------------------- */
+
+static bool is_data_of_alias(const Swarm__V1__StackClaims *claims, const char *source)
+{
+    for (size_t i = 0; i < claims->n_aliases; i++) {
+        if (strcmp(claims->aliases[i]->source, source) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Return: the claim of another service that has the source of @place under another name than @name; or NULL. */
+static const Swarm__V1__StackClaim *find_rival(const struct losses *all,
+                                               const Swarm__V1__StackClaim *place, const char *name)
+{
+    const struct view *v = all->k->view;
+
+    for (size_t i = 0; is_data_of_alias(all->now, place->source) && i < all->next->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = all->next->claims[i];
+        SW_CLEANUP(sw_free_ptr) char *its = nullptr;
+
+        if (strcmp(c->source, place->source) != 0 || strcmp(c->service, place->service) == 0 ||
+            claims_find(all->now, c->service, c->source, CLAIM_STATE(MOUNTED)) == nullptr)
+            continue;
+        its = losses_declared_name(all, sw_strmap_get(&all->services, c->service), c->target);
+        if (strcmp(its, name) != 0 || *name == '\0')
+            return c;
+    }
+    /* What a service outside the deploy calls its data is not known. But no two have the same slot volume by chance. */
+    for (size_t i = all->k->deploy->n_specs; *name == '\0' && i < all->k->n; i++) {
+        const Swarm__V1__Annotations *a = all->k->services[i].spec->annotations;
+        const Swarm__V1__StackClaims *its = claims_stored(v, stack_name_of(a));
+
+        if (is_data_of_alias(its, place->source) &&
+            claims_find(its, a->name, place->source, CLAIM_STATE(MOUNTED)) != nullptr)
+            return claims_find(its, a->name, place->source, CLAIM_STATE(MOUNTED));
+    }
+    return nullptr;
+}
+
+/* After data2 has become another name for data, a new volume "data" may be meant to be that one, or not. */
+static void check_new_place(struct losses *all, const Swarm__V1__StackClaim *place)
+{
+    const struct check_service *s = sw_strmap_get(&all->services, place->service);
+    SW_CLEANUP(sw_free_ptr) char *name = nullptr;
+    const Swarm__V1__StackAlias *chosen;
+    const Swarm__V1__StackClaim *rival;
+
+    if (!s->is_examined ||
+        claims_find(all->now, place->service, place->source, CLAIM_STATE(MOUNTED)) != nullptr)
+        return;
+    name = losses_declared_name(all, s, place->target);
+    chosen = alias_find(all->now, place->service, place->target, name);
+    if (chosen == nullptr && (rival = find_rival(all, place, name)) != nullptr)
+        losses_add(all, (struct loss){ .kind = LOSS_TAKEN,
+                                       .service = s,
+                                       .target = place->target,
+                                       .source = place->source,
+                                       .claim = rival });
+}
+
+/* ---- a deploy -------------------------------------------------------------------------------- */
+
+static void read_claims(struct losses *all)
+{
+    const struct check_cluster *k = all->k;
+
+    all->now = all->stack != nullptr ? claims_now(k->view, all->stack, 0)
+                                     : pb_new(&swarm__v1__stack_claims__descriptor);
+    all->next = pb_new(&swarm__v1__stack_claims__descriptor);
+    all->more = pb_new(&swarm__v1__stack_claims__descriptor);
+    for (struct check_service *s = k->services; s < k->services + k->deploy->n_specs; s++) {
+        sw_strmap_set(&all->services, s->spec->annotations->name, s);
+        /* It is in no stack, or is about to join this one. */
+        if (s->stored != nullptr && !stack_owns(all->stack, s->stored->s->spec->annotations))
+            claims_add_service(all->now, k->view, s->stored->s->spec);
+        claims_add_service(all->next, k->view, s->spec);
+        for (size_t i = 0; s->stored == nullptr && i < s->facts->image_volumes.n; i++)
+            claims_add_path(all->next, k->view, s->spec, s->facts->image_volumes.v[i]);
+    }
+}
+
+void refuse_losses(const struct check_cluster *k)
+{
+    SW_CLEANUP(losses_fini) struct losses all = { .k = k };
+
+    if (k->deploy->n_specs == 0)
+        return;
+    all.stack = stack_name_of(k->services[0].spec->annotations);
+    read_claims(&all);
+    for (size_t i = 0; i < all.now->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = all.now->claims[i];
+        const struct check_service *s = sw_strmap_get(&all.services, c->service);
+
+        if (s != nullptr && s->is_examined && c->state != CLAIM_STATE(LEFT))
+            check_claim(&all, s, c);
+    }
+    if (all.stack != nullptr) {
+        for (size_t i = 0; i < all.next->n_claims; i++)
+            check_new_place(&all, all.next->claims[i]);
+        losses_find_left_behind(&all);
+    }
+    losses_refuse(&all);
+}
+
+/* ---- a volume that no service mounts any more ------------------------------------------------ */
+
+static bool is_mounted_by_other(const struct data_change *c, const char *source)
+{
+    view_each_service(s, c->view)
+    {
+        if (s != c->service && losses_is_mounted_by(c->view, s->s->spec, source))
+            return true;
+    }
+    return false;
+}
+
+void warn_of_former_volumes(const struct data_change *c, struct data_answer *a)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__StackClaims *had = pb_new(&swarm__v1__stack_claims__descriptor);
+
+    if (c->service != nullptr)
+        claims_add_service(had, c->view, c->service->s->spec);
+    for (size_t i = 0; i < had->n_claims; i++) {
+        const Swarm__V1__StackClaim *claim = had->claims[i];
+        const Swarm__V1__Mount at = { .target = claim->target };
+        SW_CLEANUP(sw_free_ptr) char *name = nullptr;
+        struct claim_data data;
+
+        if (folder_mount_use(c->next->annotations, &at) == SW_MOUNT_DISPOSABLE ||
+            pb_equal(source_mount_at(c->next, claim->target),
+                     source_mount_at(c->service->s->spec, claim->target)) ||
+            losses_is_mounted_by(c->view, c->next, claim->source) ||
+            (data = claim_data(c->view, claim, 0)).node == 0 ||
+            is_mounted_by_other(c, claim->source))
+            continue;
+        name = source_in_slot(claim->source, data.slot);
+        check_warn(a, sw_asprintf("service %s no longer mounts %s %s, whose data stays on %s "
+                                  "until you remove it",
+                                  c->next->annotations->name, folder_noun(name), name,
+                                  check_node_word(c->view, data.node)));
+    }
+}

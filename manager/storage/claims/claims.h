@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * claims.h - the claims of a stack: where its services have data, and where they had. README.md has the model. Pure. */
+#ifndef SWARM_MANAGER_STORAGE_CLAIMS_CLAIMS_H
+#define SWARM_MANAGER_STORAGE_CLAIMS_CLAIMS_H
+
+#include "manager/storage/claims/source.h"
+#include "manager/view/resource/resource.h"
+#include "swarm/v1/stack_claims.pb-c.h"
+
+#define CLAIM_STATE(name) SWARM__V1__STACK_CLAIM__STATE__##name
+
+/** claims_stored() - the record of @stack, borrowed from @v. Never NULL: it is empty if there is none, or @stack is NULL. */
+const Swarm__V1__StackClaims *claims_stored(const struct view *v, const char *stack);
+/** claims_now() - that record, as it will be once it follows the present services. It reads all services. The mounted
+ * claims come first.
+ * Return: release with pb_free(). */
+Swarm__V1__StackClaims *claims_now(const struct view *v, const char *stack, int64_t now_ns);
+/** claims_write() - add to @x what makes @all the record of @stack, if anything. One that is too large loses its last claims. */
+void claims_write(const struct view *v, const char *stack, Swarm__V1__StackClaims *all,
+                  struct txn *x);
+/** claims_update() - claims_write() for claims_now(). It also ends the claims of removed stacks that were passed on to this one. */
+void claims_update(const struct view *v, const char *stack, int64_t now_ns, struct txn *x);
+
+/** claims_add_service() - append a claim for each writable mount of @spec that can hold data, and for each VOLUME that
+ * its tasks have reported. */
+void claims_add_service(Swarm__V1__StackClaims *all, const struct view *v,
+                        const Swarm__V1__ServiceSpec *spec);
+/** claims_add_path() - likewise for the one path @target, with or without a mount, unless it has a claim. */
+void claims_add_path(Swarm__V1__StackClaims *all, const struct view *v,
+                     const Swarm__V1__ServiceSpec *spec, const char *target);
+/** claims_find() - the first claim on @source in @state, of @service unless that is NULL. Borrowed; or NULL. */
+Swarm__V1__StackClaim *claims_find(const Swarm__V1__StackClaims *all, const char *service,
+                                   const char *source, Swarm__V1__StackClaim__State state);
+
+/** claims_need_alias() - true if @all, from claims_now(), has a mounted claim, or either name of @a is known. */
+bool claims_need_alias(const struct view *v, const Swarm__V1__StackClaims *all,
+                       const Swarm__V1__StackAlias *a);
+
+struct claim_data {
+    uint64_t slot;
+    uint64_t node; /* 0: it has none */
+};
+/** claim_data() - the first slot, from @slot on, in which the service of @c has data there. */
+struct claim_data claim_data(const struct view *v, const Swarm__V1__StackClaim *c, uint64_t slot);
+
+/** claims_own_part() - what follows the prefix of @stack in the name of a volume, a service or a secret, from the
+ * separator: "_data" for shop_data. Return: borrowed from @name; NULL if it lacks that prefix. */
+const char *claims_own_part(const char *stack, const char *name);
+
+#endif

@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/storage/claims/decide.h"
+
+#include <string.h>
+
+#include "manager/storage/claims/alias.h"
+#include "manager/view/stack/stack.h"
+#include "manager/volume/folder.h"
+#include "proto/pb.h"
+
+static constexpr size_t ALIASES_MAX = 500;
+static constexpr size_t WORD_BYTES_MAX = 700;
+
+void claims_decision_fini(struct claims_decision *d)
+{
+    pb_free(sw_steal(d->all));
+    sw_strs_fini(&d->secrets);
+}
+
+/* Return: the service at the start of *@word, which is advanced; "" if it has none. For sw_free(). */
+static char *take_service(const char **word)
+{
+    const char *start = *word;
+    const size_t len = strcspn(start, ":/");
+
+    if (start[len] != ':')
+        return sw_strdup("");
+    *word += len + 1;
+    return sw_strndup(start, len);
+}
+
+static int check_source(const char *source, struct sw_err *err)
+{
+    return source_is_valid(source)
+               ? 0
+               : sw_err_set(err, SW_E_INVALID,
+                            "\"%.100s\" is neither the name of a volume nor an absolute path",
+                            source);
+}
+
+static void remove_alias(Swarm__V1__StackClaims *all, size_t i)
+{
+    pb_free(all->aliases[i]);
+    memmove(all->aliases + i, all->aliases + i + 1, (--all->n_aliases - i) * sizeof(void *));
+}
+
+/* ---- "stack claim" --------------------------------------------------------------------------- */
+
+static int parse_place(const struct claims_decision *d, const char *place, Swarm__V1__StackAlias *a,
+                       struct sw_err *err)
+{
+    const char *rest = place, *path;
+    SW_CLEANUP(sw_free_ptr) char *service = take_service(&rest);
+    SW_CLEANUP(sw_free_ptr) char *name = nullptr;
+
+    if (rest == place) {
+        pb_set_string(&a->name, place);
+        return check_source(place, err);
+    }
+    path = strstr(rest, ":/");
+    name = sw_strndup(rest, path != nullptr ? (size_t)(path - rest) : 0);
+    path = path != nullptr ? path + 1 : rest;
+    if (*service == '\0' || *path != '/' || strlen(place) > WORD_BYTES_MAX)
+        return sw_err_set(err, SW_E_INVALID,
+                          "\"%.100s\" must be VOLUME, SERVICE:PATH or SERVICE:VOLUME:PATH", place);
+    if (claims_own_part(d->stack, service) == nullptr &&
+        view_by_name(d->view, VIEW_SERVICE, service) == nullptr)
+        return sw_err_set(err, SW_E_INVALID, "name the service as \"service ls\" does: %.64s_%.64s",
+                          d->stack, service);
+    pb_set_string(&a->service, service);
+    pb_set_string(&a->target, path);
+    pb_set_string(&a->name, name);
+    return *name != '\0' ? check_source(name, err) : 0;
+}
+
+static const Swarm__V1__StackClaim *any_claim(const Swarm__V1__StackClaims *all, const char *source)
+{
+    for (size_t i = 0; i < all->n_claims; i++) {
+        if (*all->claims[i]->service != '\0' && strcmp(all->claims[i]->source, source) == 0)
+            return all->claims[i];
+    }
+    return nullptr;
+}
+
+static void take_secrets(struct claims_decision *d, const char *stack,
+                         const Swarm__V1__StackClaims *from)
+{
+    for (size_t i = 0; i < from->n_secrets; i++) {
+        const char *part = claims_own_part(stack, from->secrets[i]);
+
+        /* Both stacks have one with a name of its own anyway. */
+        if (part == nullptr || sw_strs_has(&d->secrets, from->secrets[i]))
+            continue;
+        sw_strs_add(&d->secrets, from->secrets[i]);
+        sw_strs_take(&d->secrets, sw_asprintf("%s%s", d->stack, part));
+    }
+}
+
+/* Sets *@out to the claim of this stack on @data, or else of the stack that was removed last; or to NULL. */
+static int find_claim(struct claims_decision *d, const char *data,
+                      const Swarm__V1__StackClaim **out, struct sw_err *err)
+{
+    const char *from = nullptr;
+
+    *out = any_claim(d->all, data);
+    if (*out != nullptr && (*out)->state == CLAIM_STATE(MOUNTED))
+        return 0;
+    resource_each(r, d->view, RESOURCE_STACK_CLAIMS)
+    {
+        const Swarm__V1__StackClaims *other = claims_stored(d->view, r->name);
+        const Swarm__V1__StackClaim *c = any_claim(other, data);
+
+        if (c == nullptr || strcmp(r->name, d->stack) == 0)
+            continue;
+        if (*out == nullptr && c->state == CLAIM_STATE(MOUNTED) &&
+            view_by_name(d->view, VIEW_SERVICE, c->service) != nullptr)
+            return sw_err_set(
+                err, SW_E_CONFLICT,
+                "service %.64s of another stack has %s %.100s; remove that stack first", c->service,
+                folder_noun(data), data);
+        if (c->state != CLAIM_STATE(LEFT) &&
+            (from == nullptr || other->removed_ns > claims_stored(d->view, from)->removed_ns))
+            from = r->name;
+    }
+    if (from != nullptr && *out == nullptr) {
+        *out = any_claim(claims_stored(d->view, from), data);
+        take_secrets(d, from, claims_stored(d->view, from));
+    }
+    return 0;
+}
+
+int claims_pass(struct claims_decision *d, const char *data, const char *place, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__StackAlias *a = pb_new(&swarm__v1__stack_alias__descriptor);
+    const Swarm__V1__StackClaim *claim = nullptr;
+    Swarm__V1__StackClaims *all = d->all;
+
+    if (check_source(data, err) < 0 || parse_place(d, place, a, err) < 0 ||
+        find_claim(d, data, &claim, err) < 0)
+        return err->code;
+    pb_set_string(&a->source, data);
+    if (!claims_need_alias(d->view, all, a))
+        return sw_err_set(err, SW_E_NOT_FOUND, "%s %.100s not found", folder_noun(data), data);
+    if (claim != nullptr && claim->mount != nullptr) {
+        a->mount = pb_clone(claim->mount);
+    } else if (claim != nullptr) {
+        a->mount = pb_new(&swarm__v1__mount__descriptor);
+        a->mount->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    }
+    for (size_t i = all->n_aliases; i-- > 0;) {
+        if (all->aliases[i] == alias_find(all, a->service, a->target, a->name))
+            remove_alias(all, i);
+    }
+    if (all->n_aliases >= ALIASES_MAX)
+        return sw_err_set(err, SW_E_INVALID, "a stack can have at most %zu such decisions",
+                          ALIASES_MAX);
+    /* The later decision counts. */
+    for (size_t i = 0; i < all->n_claims; i++) {
+        if (strcmp(all->claims[i]->source, data) == 0)
+            all->claims[i]->is_released = false;
+    }
+    pb_add(&all->n_aliases, &all->aliases, sw_steal(a));
+    return 0;
+}
+
+/* ---- "stack release" ------------------------------------------------------------------------- */
+
+int claims_release(struct claims_decision *d, const char *what, struct sw_err *err)
+{
+    const Swarm__V1__Stack *stack = stack_find(d->view, d->stack);
+    SW_CLEANUP(sw_free_ptr) char *service = take_service(&what);
+    Swarm__V1__StackClaims *all = d->all;
+    Swarm__V1__StackClaim *declined;
+    bool is_found = false;
+
+    if (check_source(what, err) < 0)
+        return err->code;
+    for (size_t i = all->n_aliases; i-- > 0;) {
+        if (strcmp(all->aliases[i]->source, what) == 0 &&
+            (*service == '\0' || strcmp(all->aliases[i]->service, service) == 0))
+            remove_alias(all, i);
+    }
+    for (size_t i = 0; i < all->n_claims; i++) {
+        Swarm__V1__StackClaim *c = all->claims[i];
+
+        if (strcmp(c->source, what) != 0 || (*service != '\0' && strcmp(c->service, service) != 0))
+            continue;
+        is_found = true;
+        c->is_released = c->state == CLAIM_STATE(MOUNTED);
+        c->released_good = c->is_released && stack != nullptr ? stack->good : 0;
+        c->state = c->is_released ? CLAIM_STATE(MOUNTED) : CLAIM_STATE(LEFT);
+    }
+    if (is_found)
+        return 0;
+    if (*service != '\0')
+        return sw_err_set(err, SW_E_NOT_FOUND, "service %.64s has no data in %s %.100s", service,
+                          folder_noun(what), what);
+    if (!source_is_known(d->view, what))
+        return sw_err_set(err, SW_E_NOT_FOUND, "%s %.100s not found", folder_noun(what), what);
+    declined = pb_new(&swarm__v1__stack_claim__descriptor);
+    declined->state = CLAIM_STATE(LEFT);
+    pb_set_string(&declined->source, what);
+    pb_add(&all->n_claims, &all->claims, declined);
+    return 0;
+}
