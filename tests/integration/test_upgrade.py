@@ -152,8 +152,9 @@ def check_project(lab, then):
     folder = frozen.data_folder(lab) / "project"
     project_folder.commit(folder, {name: (folder / name).read_bytes() for name in ("compose.yaml", *frozen.PROJECT)})
     frozen.check_project_files(lab, full)
-    said = swarm(lab, "deploy", "shop", cwd=folder).stdout
+    said = swarm(lab, "deploy", "--dry-run", "shop", cwd=folder).stdout
     assert not full or ("./conf: unchanged" in said and "./motd: unchanged" in said), said
+    swarm(lab, "deploy", "shop", cwd=folder)
     frozen.check_project_files(lab, full)
     if full:
         project_folder.write(folder, {"conf/site.conf": "second", "uploads/seed": "changed", "web/built": "again"})
