@@ -23,6 +23,7 @@ def test_upgrade_of_all_nodes_skips_the_former_node_and_ends_without_it(lab, mac
     machines.sh(2, f"{join} && swarm leave && {join}")
     wait_for("two nodes of node2", lambda: states() == [("node1", "ready"), ("node2", "down"), ("node2", "ready")], 60)
 
-    output = machines.client(f"swarm -H ssh://root@{lab.ip(1)} node upgrade --all /mnt/share/current")
+    host = f"ssh://root@{lab.ip(1)}/run/swarm/swarm.sock"
+    output = machines.client(f"swarm -H {host} node upgrade --all /mnt/share/current")
     assert "node2: skipping node" in output and output.endswith("deploys work again.\n")
     assert states() == [("node1", "ready"), ("node2", "ready")]
