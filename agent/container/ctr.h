@@ -216,6 +216,9 @@ struct ctr_ops {
     /** before_mount() - the volumes of plugins are the next step, and the prepare operation pauses until
      * ctr_mount_volumes(). If this callback is NULL, it does not pause. Return: 0; < 0 fails it. */
     int (*before_mount)(void *arg, struct sw_err *err);
+    /** takes_over_files() - whether creating() will need the files of a container that may still be running
+     * (handover.h). The first prepare operation then pauses in before_mount() too. */
+    bool (*takes_over_files)(void *arg);
 };
 
 /** ctr_new() - allocate a container in the stage CTR_IDLE. It is freed by ctr_remove() or with the

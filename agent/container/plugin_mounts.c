@@ -135,6 +135,12 @@ static bool updates_project_volume(const struct ctr *ctr)
     return false;
 }
 
+static bool takes_over_files(const struct ctr *ctr)
+{
+    return !ctr->reused && ctr->ops->takes_over_files != nullptr &&
+           ctr->ops->takes_over_files(ctr->arg);
+}
+
 int ctr_plugins_prepare(struct ctr *ctr, const struct image_config *image, struct sw_err *err)
 {
     struct volumes *volumes = ctr->table->o.volumes;
@@ -150,7 +156,7 @@ int ctr_plugins_prepare(struct ctr *ctr, const struct image_config *image, struc
     ctr->plugins.next = CTR_PLUGINS_DONE;
     add_image_volumes(ctr, image);
     plugin_volumes_settle(volumes, spec_of(ctr));
-    if (!has_plugin_volumes(ctr) && !updates_project_volume(ctr))
+    if (!has_plugin_volumes(ctr) && !updates_project_volume(ctr) && !takes_over_files(ctr))
         return 0;
     if (is_standalone(ctr) && refuse_replicated(spec_of(ctr), err) < 0)
         return err->code;

@@ -12,6 +12,15 @@
 #define E Swarm__V1__ManifestEntry
 #define M Swarm__V1__Manifest
 
+static const struct codec_field host_name_fields[] = {
+    F(Swarm__V1__HostName, name, "Name", CODEC_STRING),
+    F(Swarm__V1__HostName, service, "Service", CODEC_STRING),
+    F(Swarm__V1__HostName, short_name, "ShortName", CODEC_STRING),
+    F(Swarm__V1__HostName, slot, "Slot", CODEC_U64),
+};
+const struct codec host_name_codec =
+    CODEC("HostName", swarm__v1__host_name__descriptor, host_name_fields);
+
 static const struct codec_field entry_fields[] = {
     F(E, name, "Name", CODEC_STRING),
     F(E, hostname, "Hostname", CODEC_STRING),
@@ -31,6 +40,7 @@ static const struct codec_field entry_fields[] = {
     F(E, copy_id, "CopyID", CODEC_STRING),
     F(E, copy_state, "CopyState", CODEC_STRING),
     F(E, copy_origin, "CopyOrigin", CODEC_STRING),
+    F_MSGS(E, host_names, "ReplicaHostNames", host_name_codec),
     F(E, cause, "Cause", CODEC_STRING),
     F(E, reason, "Reason", CODEC_STRING),
     F(E, digest, "Digest", CODEC_STRING),

@@ -25,6 +25,7 @@
 /* For codec_decode() and codec_write(). They check types only. */
 extern const struct codec manifest_codec;
 extern const struct codec node_file_codec;
+extern const struct codec host_name_codec;
 extern const struct codec manifest_entry_codec; /* reads any entry, and omits its empty members */
 
 /** manifest_decode() - decode and validate a stored manifest. @out: returned, release with pb_free().

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/backup/manifest.h"
 #include "common/json/table.h"
 
 Swarm__V1__ManifestEntry *backup_add_entry(size_t *n, Swarm__V1__ManifestEntry ***list,
@@ -245,6 +246,7 @@ static const struct codec_field known_volume_fields[] = {
     F_ALWAYS(Swarm__V1__ManifestEntry, copy_state, "CopyState", CODEC_STRING),
     F(Swarm__V1__ManifestEntry, copy_id, "CopyID", CODEC_STRING),
     F(Swarm__V1__ManifestEntry, copy_origin, "CopyOrigin", CODEC_STRING),
+    F_MSGS(Swarm__V1__ManifestEntry, host_names, "ReplicaHostNames", host_name_codec),
     F(Swarm__V1__ManifestEntry, name, "Name", CODEC_STRING),
     F(Swarm__V1__ManifestEntry, hostname, "Hostname", CODEC_STRING),
 };

@@ -67,6 +67,11 @@ void assign_view_own(struct assign_view *a, const struct view_task *t)
     a->task.awaited_ports = task->awaited_ports;
     a->task.n_generic = task->n_assigned_generic;
     a->task.generic = task->assigned_generic;
+    if (task->replica != NULL) {
+        a->task.hostname = task->replica->hostname;
+        if (task->replica->node == task->node) /* a leader of 2.0 may have placed it */
+            a->task.first_task = task->replica->first_task;
+    }
     if (unknown_image_holds(task)) {
         if (status_wanted(task))
             a->task.desired = SWARM__V1__TASK_STATE__TASK_READY;

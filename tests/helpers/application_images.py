@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Substitutes for the public images of PostgreSQL, MariaDB, Redis, nginx, WordPress and Python.
+"""Substitutes for the public images of PostgreSQL, MariaDB, Redis, RabbitMQ, nginx, WordPress and Python.
 
 They have the real programs from Debian 12's packages, and the users, volumes and stop signals of the public images.
 Their entrypoints do only what a first start needs. Python comes with Django, Celery, gunicorn and psycopg2."""
@@ -18,7 +18,8 @@ RECIPE = pathlib.Path(TOP, "tests/integration/applications/images")
 CACHE = pathlib.Path.home() / ".cache/swarm-applications"
 PACKAGES = """bash dash coreutils findutils diffutils grep sed mawk tar gzip util-linux hostname libc-bin netbase tzdata
     procps curl gosu postgresql-15 mariadb-server redis-server sqlite3 nginx php8.2-fpm php8.2-mysql wordpress
-    wordpress-theme-twentytwentythree python3-django python3-celery python3-redis python3-psycopg2 gunicorn""".split()
+    wordpress-theme-twentytwentythree python3-django python3-celery python3-redis python3-psycopg2 gunicorn
+    rabbitmq-server""".split()
 PATH = "PATH=/usr/local/bin:/usr/sbin:/usr/bin"
 ENTRYPOINT = ["docker-entrypoint.sh"]
 # Only /usr/local differs among the images, so it stays in each of them, as /opt/local.
@@ -37,6 +38,12 @@ IMAGES = {
     "mariadb:10.11": dict(
         Entrypoint=ENTRYPOINT, Cmd=["mariadbd"], Volumes={"/var/lib/mysql": {}}, Env=[PATH, "MARIADB_VERSION=10.11"]),
     "redis:7": dict(Entrypoint=ENTRYPOINT, Cmd=["redis-server"], WorkingDir="/data", Volumes={"/data": {}}, Env=[PATH]),
+    # The same program. The public image of this version has no VOLUME.
+    "redis:8": dict(Entrypoint=ENTRYPOINT, Cmd=["redis-server"], WorkingDir="/data", Env=[PATH]),
+    "rabbitmq:3": dict(
+        Entrypoint=ENTRYPOINT, Cmd=["rabbitmq-server"], Volumes={"/var/lib/rabbitmq": {}},
+        Env=["PATH=/usr/lib/rabbitmq/bin:/usr/local/bin:/usr/sbin:/usr/bin", "HOME=/var/lib/rabbitmq", "LANG=C.UTF-8",
+             "RABBITMQ_LOGS=-"]),
     "nginx:stable": dict(Cmd=["nginx", "-g", "daemon off;"], StopSignal="SIGQUIT", Env=[PATH]),
     "wordpress:fpm": dict(
         Entrypoint=ENTRYPOINT, Cmd=["php-fpm"], WorkingDir="/var/www/html", StopSignal="SIGQUIT",
@@ -54,11 +61,11 @@ def pack(work):
     """Turns the layers in this directory into images.tar."""
     root, manifest = digest(work / "root.tar"), []
     for tag, config in IMAGES.items():
-        name = tag.split(":")[0]
-        (work / f"{name}.json").write_text(json.dumps({
+        name, config_file = tag.split(":")[0], tag.replace(":", "-") + ".json"
+        (work / config_file).write_text(json.dumps({
             "architecture": subprocess.getoutput("dpkg --print-architecture"), "os": "linux", "config": config,
             "rootfs": {"type": "layers", "diff_ids": [root, digest(work / f"{name}.tar")]}}))
-        manifest.append({"Config": f"{name}.json", "RepoTags": [tag], "Layers": ["root.tar", f"{name}.tar"]})
+        manifest.append({"Config": config_file, "RepoTags": [tag], "Layers": ["root.tar", f"{name}.tar"]})
     (work / "manifest.json").write_text(json.dumps(manifest))
     members = sorted([*work.glob("*.tar"), *work.glob("*.json")])
     with tarfile.open(work / "images.tar", "w") as images:

@@ -635,6 +635,37 @@ def test_every_kind_of_volume_keeps_its_data(lab, tmp_path):
     assert_only_the_diverged_copy_is_a_problem(logs)
 
 
+def test_running_task_keeps_its_host_name_and_its_files(lab):
+    def shell(script):
+        return swarm(lab, "service", "exec", "-T", "shop_mq", "sh", "-c", script).stdout.split()
+
+    def replace(*command):
+        before, = lab.wait_running("shop_mq", 1)
+        swarm(lab, *command)
+        wait_for("the next task", lambda: [t for t in lab.running("shop_mq") if t["ID"] != before["ID"]], 60)
+
+    lab.form(PREVIOUS, managers=(1,), workers=(2,))
+    (lab.folder / "compose.yaml").write_text("""
+services:
+  mq: {image: "busybox:1", command: sleep 100000, stop_grace_period: 0s, volumes: ["data:/data"],
+       deploy: {update_config: {monitor: 1ms}, placement: {constraints: [node.role==worker]}}}
+volumes: {data: {}}
+""")
+    lab.swarm("deploy", "-f", lab.folder / "compose.yaml", "shop")
+    lab.change(1)
+    task, = lab.wait_running("shop_mq", 1)
+    lab.docker("kill", task["Status"]["ContainerStatus"]["ContainerID"], node=2)  # 2.0 gives the next one a new name
+    wait_for("the next task", lambda: [t for t in lab.running("shop_mq") if t["ID"] != task["ID"]], 60)
+    name, containers = shell("hostname | tee /kept"), lab.containers(2)
+    lab.change(2)
+    lab.wait_upgraded()
+    assert lab.containers(2) == containers
+    replace("service", "restart", "shop_mq")
+    assert shell("cat /kept; hostname") == name * 2
+    replace("service", "update", "--force", "shop_mq")
+    assert shell("cat /kept; hostname") == name
+
+
 def test_volumes_follow_the_decisions_of_leaders_of_both_releases(lab):
     """node2 and node3 run the previous release until the end."""
     lab.form(PREVIOUS)

@@ -201,6 +201,8 @@ static void copy(Swarm__V1__ContainerConfig *b, const Swarm__V1__AssignedTask *t
     pb_set_string(&b->owner, TRANSLATE_OWNER);
     drop_references(b->container);
     copy_networks(t, b);
+    if (t->hostname[0] != '\0')
+        pb_set_string(&b->container->hostname, t->hostname);
 }
 
 int translate_task(Swarm__V1__ContainerConfig **out, const Swarm__V1__AssignedTask *t,

@@ -186,6 +186,15 @@ bool unit_cancel_start(struct unit *u);
  * it mounts a named local volume. */
 bool unit_ran_with_volumes(const Swarm__V1__AssignedTask *t);
 
+/* files/unit_files.c */
+/** unit_series() - the ID of the first task whose container had the files of @t; borrowed from @t. */
+const char *unit_series(const Swarm__V1__AssignedTask *t);
+/** unit_files_take() - before the first sandbox is created, take over the files of the earlier container, if the task
+ * continues one that the node still has. Return: 0; -errno. */
+[[nodiscard]] int unit_files_take(const struct unit *u, struct sw_err *err);
+/** unit_files_leave() - before the container of a deleted task is removed, pass its files back to an earlier one. */
+void unit_files_leave(const struct unit *u);
+
 /* unit_end.c */
 /** unit_on_stopped() - the container has stopped. Call task_on_stopped(), at once or after the examination of the
  * places where the task may have written. */

@@ -85,6 +85,8 @@ static void remove_ctr(void *arg, struct task *t)
         log_warn("container of an ended task is not removed yet: %s", err.msg);
         unit_answer(u, CTR_REMOVE);
     } else {
+        if (!u->removing)
+            unit_files_leave(u);
         unit_remove_ctr(u);
     }
 }
@@ -224,9 +226,14 @@ static int on_creating(void *arg, const char *id, const char *image_id, struct s
 {
     struct unit *u = arg;
 
-    return db_container(&u->w->db, u->key, id, image_id) < 0
-               ? sw_err_set(err, SW_E_INTERNAL, "the worker's database can't be written")
-               : 0;
+    if (db_container(&u->w->db, u->key, id, image_id) < 0)
+        return sw_err_set(err, SW_E_INTERNAL, "the worker's database can't be written");
+    return unit_files_take(u, err);
+}
+
+static bool takes_over_files(void *arg)
+{
+    return task_assigned(((struct unit *)arg)->task)->first_task[0] != '\0';
 }
 
 static void on_image_found(void *arg, const struct image_config *image)
@@ -326,4 +333,5 @@ const struct ctr_ops unit_ctr_ops = {
     .image_found = on_image_found,
     .check_volumes = check_volumes,
     .before_mount = before_mount,
+    .takes_over_files = takes_over_files,
 };

@@ -13,6 +13,7 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "common/rules/service/program.h"
+#include "common/rules/service/project_labels.h"
 #include "common/rules/task_status.h"
 #include "proto/data_mount.h"
 
@@ -106,6 +107,7 @@ static void on_deadline(void *arg)
 
 void volume_wait_add(struct unit *u, const Swarm__V1__ContainerConfig *spec)
 {
+    const Swarm__V1__AssignedTask *t = u->task != NULL ? task_assigned(u->task) : u->old_task;
     const Swarm__V1__ContainerSpec *c = spec->container;
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     struct volume_user *user;
@@ -119,6 +121,8 @@ void volume_wait_add(struct unit *u, const Swarm__V1__ContainerConfig *spec)
         if ((u->slots.v[i].applies || u->slots.v[i].is_kept) && !u->slots.v[i].named)
             sw_strs_add(&names, u->slots.v[i].name);
     }
+    if (translate_label(t, SW_LABEL_COMPOSE) != NULL) /* the next task may take over its files */
+        sw_strs_take(&names, sw_asprintf("container-%s", unit_series(t)));
     if (names.n == 0)
         return;
     user = sw_calloc(1, sizeof(*user) + names.n * sizeof(user->mounts[0]));

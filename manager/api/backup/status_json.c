@@ -5,6 +5,7 @@
 
 #include "common/backup/choice.h"
 #include "common/backup/key.h"
+#include "common/backup/manifest.h"
 #include "common/backup/messages.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -19,6 +20,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/host_name/host_name.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
@@ -316,6 +318,21 @@ static void add_unlisted(json_t *by_name, const struct view *v, const struct vie
     }
 }
 
+static void add_host_names(json_t *by_name, const struct view *v, const struct view_node *node)
+{
+    const char *name;
+    json_t *volume;
+
+    json_object_foreach(by_name, name, volume)
+    {
+        SW_CLEANUP(pb_free_ptr)
+        Swarm__V1__ManifestEntry *entry = pb_new(&swarm__v1__manifest_entry__descriptor);
+
+        host_names_save(v, name, node->o->key, &entry->n_host_names, &entry->host_names);
+        (void)json_object_update_new(volume, codec_write(&manifest_entry_codec, entry));
+    }
+}
+
 json_t *api_backup_node_json(const struct view *v, const struct view_node *node)
 {
     const Swarm__V1__NodeDescription *d = node->n->description;
@@ -343,6 +360,7 @@ json_t *api_backup_node_json(const struct view *v, const struct view_node *node)
     }
     add_unlisted(by_name, v, node);
     add_reported_folders(by_name, v, node);
+    add_host_names(by_name, v, node);
     return by_name;
 }
 

@@ -496,6 +496,8 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
         pb_free(next);
         return copy;
     }
+    if (next->task->force_update != s->s->spec->task->force_update)
+        copy->restarts = change->action == SPEC_ACTION(RESTART) ? s->s->restarts + 1 : 0;
     replace_spec(copy, s->s, next, repeated);
     dated.time_ns = (uint64_t)sw_now_ns();
     rollout_record(copy, s, &dated);

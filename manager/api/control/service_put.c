@@ -187,7 +187,8 @@ bool control_service_has_ended(const struct view_service *s, const Swarm__V1__Se
            compose_has_lost_replica(s, takes_global_task, next);
 }
 
-static void complete_update(const struct view *v, const struct view_service *s,
+/* Return: true if the only change is that ended replicas are started again, as "compose up" does with their containers. */
+static bool complete_update(const struct view *v, const struct view_service *s,
                             Swarm__V1__ServiceSpec *next, struct control_put *p)
 {
     const Swarm__V1__ServiceSpec *was = s->s->spec;
@@ -199,13 +200,19 @@ static void complete_update(const struct view *v, const struct view_service *s,
         pb_set_string(&next->registry_auth, was->registry_auth);
     if ((p->runs ? !mode_is_job(next) : p->mode == CONTROL_PUT_RESTORE && !p->skips) &&
         match_earlier_tasks(v, s, next))
-        return;
+        return false;
     take_counters(v, was->task, next->task);
     p->replaces_tasks = p->restarts || !spec_same_tasks(was, next);
-    if (spec_same_tasks(was, next) && !mode_is_job(next) && !p->skips &&
-        (p->restarts || (p->runs && !stack_service_runs(s)) ||
-         (p->mode == CONTROL_PUT_DEPLOY && !p->is_step && control_service_has_ended(s, next))))
+    if (!spec_same_tasks(was, next) || mode_is_job(next) || p->skips)
+        return false;
+    if (p->restarts || (p->runs && !stack_service_runs(s))) {
         next->task->force_update++;
+        return false;
+    }
+    if (p->mode != CONTROL_PUT_DEPLOY || p->is_step || !control_service_has_ended(s, next))
+        return false;
+    next->task->force_update++;
+    return true;
 }
 
 static bool is_settled(const struct view_service *vs, const Swarm__V1__ServiceSpec *next,
@@ -230,9 +237,9 @@ static int update(struct control *c, struct txn *x, const struct view_service *s
                   Swarm__V1__ServiceSpec **next, struct control_put *p, struct sw_err *err)
 {
     Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
+    const bool is_restart = complete_update(c->view, s, *next, p);
     Swarm__V1__Service *edit;
 
-    complete_update(c->view, s, *next, p);
     p->service = s->s;
     if (is_settled(s, *next, p)) {
         /* A running step is not repeated, but the deploy confirms it if a rollback has started it. */
@@ -250,6 +257,8 @@ static int update(struct control *c, struct txn *x, const struct view_service *s
                         : SPEC_ACTION(UPDATE);
     change.author = (char *)(uintptr_t)p->by.author;
     p->service = edit = control_respecify(x, s, sw_steal(*next), &change);
+    if (is_restart)
+        edit->restarts = s->s->restarts + 1;
     p->is_changed = edit->spec_version != s->s->spec_version;
     rename_continue(c->view, edit, s->s, p->by.dropped);
     if (p->skips)

@@ -19,6 +19,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/stack/stop.h"
 #include "manager/volume/batch.h"
+#include "manager/volume/host_name/host_name.h"
 #include "manager/volume/usage.h"
 #include "proto/label_list.h"
 #include "proto/pb.h"
@@ -135,6 +136,12 @@ void stack_copy_commit(const struct stack_request *r, Swarm__V1__Stack *s, struc
     for (size_t i = 0; i < r->copy.image_paths.n; i++)
         (void)volume_usage_add_path(&b, r->copy.image_services.v[i], r->copy.image_paths.v[i]);
     volume_batch_write(&b, false);
+    for (size_t i = 0; i < r->copy.to_volumes.n; i++) {
+        const Swarm__V1__HostNames *from = host_names_of(b.view, r->copy.from_volumes.v[i]);
+
+        if (from != NULL)
+            host_names_import(b.view, x, r->copy.to_volumes.v[i], 0, from->names, from->n_names);
+    }
 }
 
 /* ---- the copy itself ------------------------------------------------------------------------- */

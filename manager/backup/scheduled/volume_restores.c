@@ -126,12 +126,14 @@ static void advance(struct volume_restores *all, const Swarm__V1__Resource *stor
     struct sw_err err;
     int r = 0;
 
-    if (all->stage == RESTORE_STAGE(PLANNING))
+    if (all->stage == RESTORE_STAGE(PLANNING)) {
         r = plan(all, next, &err);
-    else if (all->stage == RESTORE_STAGE(RESTORING))
+    } else if (all->stage == RESTORE_STAGE(RESTORING)) {
         volume_restore_committed(next, all->result);
-    else
+        volume_restore_import_host_names(all->view, next, x);
+    } else {
         r = volume_restore_activate(all->view, next, sw_now_ns(), x, &err);
+    }
     if (r < 0) {
         leader_loop_discard(all->loop);
         json_decref(sw_steal(all->result));

@@ -14,6 +14,7 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
+#include "manager/volume/host_name/host_name.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/mount.h"
@@ -161,6 +162,7 @@ static int add_item(struct plan *p, struct item item, struct sw_err *err)
     if (moving_volume_find(p->v, item.name, 0) != NULL)
         return sw_err_set(err, SW_E_CONFLICT,
                           "volume %s is being moved: see \"swarm volume moves\"", item.name);
+    (void)json_object_del(stored, "ReplicaHostNames");
     if (stored != NULL && json_dumpb(stored, NULL, 0, JSON_COMPACT) >= sizeof(text)) {
         (void)json_object_del(stored, "Labels");
         pb_add(&p->r->n_notes, &p->r->notes,
@@ -175,6 +177,10 @@ static int add_item(struct plan *p, struct item item, struct sw_err *err)
     pb_set_string(&volume->replaces, item.replaced != NULL ? item.replaced->hostname : "");
     volume->saved_ns = item.entry != NULL ? manifest_time_ns(item.entry->captured_at) : 0;
     volume->replicated = primary_of(p, item.name) != NULL;
+    if (item.entry != NULL && p->r->path[0] == '\0') {
+        for (size_t i = 0; i < SW_MIN(item.entry->n_host_names, HOST_NAMES_SAVED); i++)
+            pb_add(&volume->n_host_names, &volume->host_names, pb_clone(item.entry->host_names[i]));
+    }
     item.name = volume->name;
     p->items[p->r->n_volumes] = item;
     pb_add(&p->r->n_volumes, &p->r->volumes, volume);

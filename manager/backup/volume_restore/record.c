@@ -9,6 +9,7 @@
 #include "common/base/text.h"
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/storage/use/use.h"
+#include "manager/volume/host_name/host_name.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
@@ -182,6 +183,18 @@ void volume_restore_committed(Swarm__V1__VolumeRestore *r, const json_t *reply)
             set_kept(r, r->volumes[i], v->kept);
     }
     r->stage = RESTORE_STAGE(ACTIVATING);
+}
+
+void volume_restore_import_host_names(const struct view *v, Swarm__V1__VolumeRestore *r,
+                                      struct txn *x)
+{
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        Swarm__V1__RestoredVolume *volume = r->volumes[i];
+
+        host_names_import(v, x, volume->name, r->node, volume->host_names, volume->n_host_names);
+        while (volume->n_host_names > 0)
+            pb_free(volume->host_names[--volume->n_host_names]);
+    }
 }
 
 static int make_current(const struct view *v, Swarm__V1__VolumeRestore *r,

@@ -73,6 +73,9 @@ const struct view_node *volume_restore_new_primary(const struct view *v,
 
 /** volume_restore_committed() - take @r from RESTORING to ACTIVATING. @reply is the node's, and not trusted. */
 void volume_restore_committed(Swarm__V1__VolumeRestore *r, const json_t *reply);
+/** volume_restore_import_host_names() - in the same transaction, give the volumes the host names of their backup. */
+void volume_restore_import_host_names(const struct view *v, Swarm__V1__VolumeRestore *r,
+                                      struct txn *x);
 
 /** volume_restore_activate() - add to @x the switch to one restored copy, or make @r COMPLETE if none is left.
  * Return: 0; SW_E_UNAVAILABLE until the node has reported the volumes; SW_E_CONFLICT if what was lost has returned;

@@ -16,6 +16,7 @@
 #include "manager/view/resource/holds.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
+#include "manager/volume/host_name/host_name.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/replicated/record.h"
 #include "manager/volume/usage.h"
@@ -463,6 +464,15 @@ static void note_primary(struct orchestrator *o, const Swarm__V1__Resource *volu
         cache_mark_node(o, (struct node_mark){ node, true, false });
 }
 
+/* And when restored files belong to another host name. */
+static void note_host_names(struct orchestrator *o, const Swarm__V1__Resource *r)
+{
+    uint64_t node = host_names_imported_on(r);
+
+    if (node != 0)
+        cache_mark_node(o, (struct node_mark){ node, true, false });
+}
+
 void cache_note(void *orchestrator, const struct view_change *c)
 {
     struct orchestrator *o = orchestrator;
@@ -475,6 +485,8 @@ void cache_note(void *orchestrator, const struct view_change *c)
         note_primary(o, c->before);
         note_primary(o, c->after);
     }
+    if (resource_changed(c, RESOURCE_HOST_NAMES) != NULL)
+        note_host_names(o, c->after);
     switch (c->kind) {
     case VIEW_TASK:
         note_task(o, c->before, c->after);

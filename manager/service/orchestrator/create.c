@@ -77,6 +77,7 @@ void task_create(struct orch_step *x, struct svc *s, const struct task_plan *pla
         t->job_iteration = s->msg->job_status->iteration;
     set_default_log_driver(t, view_cluster(x->view));
     set_awaited_ports(x, s, t);
+    container_continue(x, s, plan->slot, t);
     (void)txn_create(x->txn, VIEW_TASK, t);
 }
 

@@ -81,6 +81,7 @@ void reap(struct slot_eval *v)
     int64_t n = v->created;
 
     mark_evidence(v);
+    container_mark_evidence(v);
     if (v->msg != NULL && v->n > 0 && !v->e[v->n - 1].clean &&
         (update_is_held(v->svc) || v->kept != NULL))
         mark_earlier_restarts(v);

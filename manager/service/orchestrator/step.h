@@ -142,6 +142,14 @@ void task_create(struct orch_step *x, struct svc *s, const struct task_plan *pla
 /** slot_create_task() - task_create() in the slot under evaluation, which becomes live. plan.slot is ignored. */
 void slot_create_task(struct slot_eval *v, struct task_plan plan);
 
+/* ---- container.c ----------------------------------------------------------------------------- */
+/** container_continue() - set Task.replica of the new task @t in the slot with the id @slot_id, if it continues
+ * with the files of an earlier container. */
+void container_continue(struct orch_step *x, const struct svc *s, uint64_t slot_id,
+                        Swarm__V1__Task *t);
+/** container_mark_evidence() - keep the reaper from deleting the task whose container may be continued. */
+void container_mark_evidence(struct slot_eval *v);
+
 /* ---- relation.c: older specifications -------------------------------------------------------- */
 bool relation_is_clean(const struct orch_step *x, struct svc *s, const struct view_task *vt);
 void relation_prune_history(struct orch_step *x, struct svc *s);

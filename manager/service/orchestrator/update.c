@@ -294,7 +294,9 @@ void update_measure(struct slot_eval *v)
     slot->done_ns = v->created && replaceable ? 0 : done_at(v->x, last);
     if (slot->done_ns == 0 && slot->unplaced)
         return;
-    v->svc->in_place |= last->in_place && update_start_first(v->svc);
+    /* A restart that keeps the container's files is stop-first by definition, which needs no remark. */
+    v->svc->in_place |= last->in_place && update_start_first(v->svc) &&
+                        (last->replica == NULL || last->replica->first_task[0] == '\0');
     slot->busy_until_ns = slot->done_ns != 0 ? step_later(slot->done_ns, c->delay_ns) : ORCH_BUSY;
     v->svc->last_done_ns = SW_MAX(v->svc->last_done_ns, slot->done_ns);
     if (slot->busy_until_ns == ORCH_BUSY)

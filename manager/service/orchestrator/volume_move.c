@@ -9,6 +9,7 @@
 #include "manager/service/orchestrator/step.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/predicates.h"
+#include "manager/volume/host_name/host_name.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
@@ -74,6 +75,8 @@ static bool stop_if_needed(struct slot_eval *v, struct entry *e)
         note = volume_usage_stop_reason(v->x->view, e->vt);
     if (note == NULL)
         note = replicated_task_stop_reason(v->x->view, e->vt);
+    if (note == NULL)
+        note = host_name_stop_reason(v->x->view, e->vt);
     if (note == NULL && leaves_home(v->x->view, e->vt))
         note = sw_strdup("stopped to run on another node");
     if (note == NULL)

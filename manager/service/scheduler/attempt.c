@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/node/release.h"
 #include "common/rules/task_status.h"
 #include "manager/service/scheduler/policy/affinity.h"
 #include "manager/service/scheduler/policy/restore_hold.h"
@@ -13,6 +14,7 @@
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
+#include "manager/volume/host_name/host_name.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/rename.h"
 #include "manager/volume/replicated/mount.h"
@@ -30,6 +32,17 @@ static const Swarm__V1__Task *current(const struct attempt *a, const struct view
     return txn_current(a->txn, vt->o);
 }
 
+/* Return: the task that @vt replaces, if that still holds its resources on a node. */
+static const struct view_task *predecessor(const struct attempt *a, const struct view_task *vt)
+{
+    const struct view_task *old = view_task(a->f.view, current(a, vt)->replaces);
+
+    return old != NULL && old->t->node != 0 && !status_ended(old->t) &&
+                   status_state(old->t) >= SWARM__V1__TASK_STATE__TASK_ASSIGNED
+               ? old
+               : NULL;
+}
+
 static void remember(struct attempt *a, uint64_t key, uint32_t node, const Swarm__V1__Task *t)
 {
     struct tentative *x = sw_calloc(1, sizeof(*x));
@@ -39,6 +52,25 @@ static void remember(struct attempt *a, uint64_t key, uint32_t node, const Swarm
         pb_add(&x->n_generic, &x->generic, pb_clone(t->assigned_generic[i]));
     sw_map_set(&a->s->tentative, key, x);
     sched_charge(a->s, a->spec, node, x->generic, x->n_generic, true);
+}
+
+/* @t has just got its node, and its homes. */
+static void settle_replica(struct attempt *a, const struct view_task *vt, Swarm__V1__Task *t)
+{
+    const Swarm__V1__NodeDescription *d = view_node(a->f.view, t->node)->n->description;
+    /* A node of the previous release would give the container the default name, and new files. */
+    const bool is_able = d != NULL && d->release >= SW_RELEASE;
+    char name[HOST_NAME_BYTES];
+
+    if (t->replica != NULL && (!is_able || t->replica->node != t->node))
+        pb_free(sw_steal(t->replica));
+    /* Two containers cannot have the files at once, whatever the order of updates. */
+    t->in_place |= t->replica != NULL && predecessor(a, vt) != NULL;
+    if (!is_able || !host_name_choose(&a->s->volumes.batch, vt, t, name))
+        return;
+    if (t->replica == NULL)
+        t->replica = pb_new(&swarm__v1__task_replica__descriptor);
+    pb_set_string(&t->replica->hostname, name);
 }
 
 /* @answer is that of volume_affinity_find(); NULL: ask again. */
@@ -54,6 +86,7 @@ static void assign(struct attempt *a, const struct view_task *vt, uint32_t node,
     if (answer == NULL)
         volume_affinity_find(&a->s->volumes, &a->f, vt, a->now_ns, &asked);
     volume_answer_apply(answer != NULL ? answer : &asked, &a->s->volumes, t);
+    settle_replica(a, vt, t);
     nodes_generic_pick(&a->s->nodes, node, a->spec, &t->n_assigned_generic, &t->assigned_generic);
     status_write(t, SWARM__V1__TASK_STATE__TASK_ASSIGNED, a->now_ns,
                  preassigned ? "scheduler confirmed task can run on preassigned node"
@@ -82,17 +115,6 @@ static void explain(struct attempt *a, const struct view_task *vt, enum sw_task_
 }
 
 /* ---- in-place replacement -------------------------------------------------------------------- */
-
-/* Return: the task that @vt replaces, if that still holds its resources on a node. */
-static const struct view_task *predecessor(const struct attempt *a, const struct view_task *vt)
-{
-    const struct view_task *old = view_task(a->f.view, current(a, vt)->replaces);
-
-    return old != NULL && old->t->node != 0 && !status_ended(old->t) &&
-                   status_state(old->t) >= SWARM__V1__TASK_STATE__TASK_ASSIGNED
-               ? old
-               : NULL;
-}
 
 /* Return: true if @vt would fit on its predecessor's node once that task is gone. @node is set to
  * that node. */
@@ -266,6 +288,25 @@ static bool try_followed_node(struct attempt *a, const struct view_task *vt)
     return true;
 }
 
+/* A program that crashes stays with its files. Only a node that rejects the task again and again is given up.
+ * Return: true if the task was assigned to the node of the container that it continues. */
+static bool try_container_node(struct attempt *a, const struct view_task *vt)
+{
+    const Swarm__V1__TaskReplica *replica = current(a, vt)->replica;
+    const struct view_task *old = view_task(a->f.view, current(a, vt)->replaces);
+    const uint32_t node = replica != NULL ? nodes_find(&a->s->nodes, replica->node) : NODES_NONE;
+
+    if (node == NODES_NONE ||
+        (old != NULL && status_state(old->t) == SWARM__V1__TASK_STATE__TASK_REJECTED &&
+         specs_failures(a->svc, a->spec->version, node, a->now_ns - SCHED_FAILURE_WINDOW_NS) >=
+             SCHED_MAX_FAILURES))
+        return false;
+    if (filter_refusal(&a->f, node) != FILTERS)
+        return old != NULL && old->t->node == replica->node && try_in_place(a, vt);
+    assign(a, vt, node, false, NULL);
+    return true;
+}
+
 /* A replacement does not increase the service's number of tasks, so it is placed as if its
  * predecessor were gone. It therefore usually stays on the same node. */
 static void note_leaving(struct attempt *a, const struct view_task **todo, size_t n)
@@ -432,6 +473,9 @@ static bool place_alone(struct attempt *a, const struct view_task *vt, struct vo
     size_t n_avoided = 0;
     bool placed = false;
 
+    if (answer->verdict == VOLUME_ANYWHERE && current(a, vt)->replica != NULL &&
+        volume_answer_allows(answer, current(a, vt)->replica->node) && try_container_node(a, vt))
+        return true;
     if (can_leave(a, answer, avoided, &n_avoided)) {
         a->most = UINT32_MAX;
         placed = n_avoided == 0 && (try_followed_node(a, vt) || place_elsewhere(a, &vt, 1) > 0);
@@ -566,7 +610,8 @@ size_t attempt_run(struct attempt *a, size_t budget)
             wait_because(a, vt, reason, sw_buf_str(&why));
         else if (t->node != 0)
             try_preassigned(a, vt);
-        else if (!try_volume_node(a, vt, primary, &looked) && !try_followed_node(a, vt))
+        else if (!try_volume_node(a, vt, primary, &looked) && !try_container_node(a, vt) &&
+                 !try_followed_node(a, vt))
             todo[n++] = vt;
     }
     if (n == 0)

@@ -49,6 +49,7 @@ static void clear(struct scheduler *s)
     }
     sw_map_fini(&s->tentative);
     volume_tracker_fini(&s->volumes);
+    host_name_tracker_fini(&s->host_names);
     stopping_writers_fini(&s->writers);
     specs_fini(&s->specs);
     policies_clear(&s->policies);
@@ -215,6 +216,14 @@ static bool may_have_volumes(const struct scheduler *s, const Swarm__V1__Task *t
            (p != NULL && local_data_any(NULL, p->svc->msg, p->task));
 }
 
+static bool may_have_mounts(const struct scheduler *s, const Swarm__V1__Task *t)
+{
+    const struct spec *p = specs_lookup(&s->specs, t->service, t->spec_version);
+
+    return p == NULL || (t->status != NULL && t->status->data != NULL) ||
+           (p->task != NULL && p->task->container != NULL && p->task->container->n_mounts > 0);
+}
+
 /* True for most new statuses of a running task. */
 static bool has_same_charge(const Swarm__V1__Task *a, const Swarm__V1__Task *b)
 {
@@ -244,6 +253,8 @@ static void note_task(struct scheduler *s, const Swarm__V1__Task *before,
         volume_tracker_note_task(&s->volumes, before, after);
     if (after == NULL)
         return;
+    if (may_have_mounts(s, after))
+        host_name_tracker_note_task(&s->host_names, before, after);
     if (is_unplaced(after) && (before == NULL || status_state(before) != status_state(after)))
         enqueue(s, after);
     if (before == NULL || status_state(before) != status_state(after))
@@ -270,6 +281,7 @@ static void note(void *arg, const struct view_change *c)
     s->event |= resource_changed(c, RESOURCE_BACKUP_VOLUME) != NULL ||
                 resource_changed(c, RESOURCE_BACKUP_SCHEDULE) != NULL;
     volume_tracker_note(&s->volumes, c);
+    host_name_tracker_note(&s->host_names, c);
     reboots_note(&s->reboots, c);
     s->event |= holds_changed(c);
     switch (c->kind) {
@@ -346,6 +358,7 @@ void scheduler_retry(struct scheduler *s, const struct view *v,
     if (s->stale || s->loader.n_kinds > 0)
         return;
     volume_tracker_retry(&s->volumes);
+    host_name_tracker_retry(&s->host_names);
     for (size_t i = 0; i < failed->n_changes; i++) {
         const Swarm__V1__Change *c = failed->changes[i];
         const struct view_task *vt;
@@ -550,6 +563,8 @@ int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns
     place_all(s, &a);
     wake = sched_earlier(wake, mover_step(s, v, now_ns, txn));
     wake = sched_earlier(wake, reboots_step(s, v, now_ns, txn));
+    if (host_name_tracker_step(&s->host_names, &s->volumes))
+        wake = now_ns;
     if (volume_tracker_end(&s->volumes) || !sw_list_empty(&s->dirty))
         return now_ns;
     return sched_earlier(wake, sched_earlier(s->volume_retry_ns, s->writers.deadline_ns));

@@ -20,6 +20,7 @@
 #include "manager/service/scheduler/stopping_writers.h"
 #include "manager/view/loader.h"
 #include "manager/view/txn.h"
+#include "manager/volume/host_name/tracker.h"
 #include "manager/volume/tracker.h"
 
 struct tentative {
@@ -37,6 +38,7 @@ struct scheduler {
     struct policies policies;
     struct mover mover;
     struct reboots reboots;
+    struct host_name_tracker host_names;
     struct volume_tracker volumes;
     int64_t volume_retry_ns; /* when the first wait for a volume ends; 0: never */
     struct stopping_writers writers;

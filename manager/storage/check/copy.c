@@ -88,6 +88,8 @@ void data_copy_fini(struct data_copy *c)
     sw_free(c->volumes);
     sw_strs_fini(&c->refusals);
     sw_strs_fini(&c->omitted);
+    sw_strs_fini(&c->from_volumes);
+    sw_strs_fini(&c->to_volumes);
     sw_strs_fini(&c->from_secrets);
     sw_strs_fini(&c->to_secrets);
     sw_strs_fini(&c->image_services);
@@ -468,6 +470,8 @@ static void pair_volume(struct planner *p, const struct use *from)
         omit(p, "volume %s is not written, because %s", to->name, why);
     } else {
         sw_strmap_set(&p->paired, to->name, p);
+        sw_strs_add(&p->c->from_volumes, from->name);
+        sw_strs_add(&p->c->to_volumes, to->name);
         if (!p->c->is_filled)
             add_volume(p, from, to);
     }

@@ -29,6 +29,7 @@ struct data_copy {                   /* set the members down to @arg, and zero t
     struct sw_strs omitted; /* a sentence for each volume, folder or secret that is not copied */
     struct data_copy_volume *volumes;
     size_t n_volumes;
+    struct sw_strs from_volumes, to_volumes; /* pairs; also with @is_filled */
     struct sw_strs from_secrets, to_secrets; /* pairs */
     /* Pairs of a service of the target and a VOLUME of its image. The cluster must record these before the first task,
      * or that would not follow the copy. */

@@ -38,6 +38,8 @@ enum resource_type {
 
     RESOURCE_MACHINE = 70,
 
+    RESOURCE_HOST_NAMES = 80,
+
     RESOURCE_TYPE_MAX = 255,
 };
 

@@ -9,7 +9,7 @@ swarm_test(test_worker_translate SOURCES test_translate.c USES agent_worker)
 swarm_test(test_worker SOURCES test_worker.c USES agent_upgrade agent_worker)
 
 # world.c and fake_net.c take the place of the sandbox, network and image libraries.
-foreach(t adopt requests health log_tail assignments volume_servers volume_wait resources slot_volumes)
+foreach(t adopt requests health log_tail assignments volume_servers volume_wait resources slot_volumes files)
     swarm_test(test_worker_${t} SOURCES test_${t}.c world.c fake_net.c USES agent_worker test_lib)
     swarm_test_clock(test_worker_${t})
 endforeach()
