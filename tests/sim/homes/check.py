@@ -28,6 +28,7 @@ WEB = Replica("web.1", (UPLOADS,))
 READER = Replica("reader.1", (DATA,), read_only=True)
 APP = Replica("app.1", (DATA, UPLOADS))
 REDIS = Replica("redis.1", (QUEUE,))
+POSTGRES = Replica("postgres.1", (DATA,))
 SPREAD = tuple(Replica(f"spread.{slot}", (Volume("data", slot),)) for slot in (1, 2))
 
 LAYOUTS = (
@@ -39,6 +40,7 @@ LAYOUTS = (
     (DB, WEB, APP),
     (WEB, Replica("worker.1", (CACHE,)), Replica("job.1", (CACHE, UPLOADS))),
     (REDIS,),
+    (DB, POSTGRES, Replica("db.1", (Volume("rows"),))),
     SPREAD,
     tuple(Replica(f"spread.{slot}", (Volume("data", slot), Volume("cache", slot, True))) for slot in (1, 2)),
 )
@@ -69,6 +71,10 @@ OPTIONAL_EVENTS = (
     ("import_archive", 3, "volume machine flag"),
     ("move", 9, "volume machine end"),
     ("prune", 6, "machine"),
+    ("drain", 3, "machine flag"),
+    ("constrain", 3, "replica machine flag"),
+    ("remove_service", 2, "replica"),
+    ("change_service", 5, "replica replica flag"),
     ("backup", 5, ""),
     ("restore", 4, "number"),
 )
@@ -325,6 +331,42 @@ def failed_move_returns_to_an_unwritten_copy(cluster: Cluster) -> None:
     cluster.prune(0)
 
 
+def drained_home_waits_for_its_move(cluster: Cluster) -> None:
+    cluster.run(DB, 0)
+    cluster.drain(0)
+    cluster.run(DB, 1)
+    expect(cluster, DATA, Wait(Reason.EXCLUDED, 0))
+    cluster.move(DATA, 1)
+    expect(cluster, DATA, 1)
+
+
+def unwritten_home_leaves_an_excluded_machine_after_its_task(cluster: Cluster) -> None:
+    cluster.launch(WEB, 0)
+    cluster.constrain(WEB, 0)
+    cluster.assign(WEB, 1)
+    expect(cluster, UPLOADS, Wait(Reason.STOPPING, 0))
+    cluster.end_all(0)
+    cluster.connect(0)
+    expect(cluster, UPLOADS, 2)
+
+
+def renamed_service_waits_for_data_on_a_machine_that_is_down(cluster: Cluster) -> None:
+    cluster.launch(DB, 0)
+    cluster.disconnect(0)
+    cluster.write(0, DATA)
+    cluster.change_service(DB, POSTGRES)
+    expect(cluster, DATA, Wait(Reason.DOWN, 0))
+
+
+def empty_volume_replaces_data_only_after_a_release(cluster: Cluster) -> None:
+    cluster.run(DB, 0)
+    cluster.change_service(DB, WEB)
+    require(cluster.manager.replicas == (DB,), "the change was not refused")
+    cluster.change_service(DB, WEB, is_released=True)
+    require(WEB in cluster.manager.replicas, "the release has not ended the refusal")
+    expect(cluster, DATA, 0)
+
+
 # Each history must pass, and must fail with each of its faults.
 DIRECTED: dict[Callable[[Cluster], None], tuple[Fault, ...]] = {
     unwritten_volume_fails_over: (Fault.UNWRITTEN_WAITS,),
@@ -348,6 +390,10 @@ DIRECTED: dict[Callable[[Cluster], None], tuple[Fault, ...]] = {
     empty_home_follows_a_failed_move: (Fault.NEW_HOME_KEEPS_RETIRED,),
     older_copy_follows_a_failed_move: (Fault.NEW_HOME_KEEPS_RETIRED,),
     failed_move_returns_to_an_unwritten_copy: (Fault.MOVE_IS_NOT_COMPARED,),
+    drained_home_waits_for_its_move: (Fault.EXCLUSION_IS_IGNORED, Fault.EXCLUSION_LEAVES_DATA),
+    unwritten_home_leaves_an_excluded_machine_after_its_task: (Fault.EXCLUSION_IS_IGNORED,),
+    renamed_service_waits_for_data_on_a_machine_that_is_down: (Fault.REMOVAL_FORGETS_HOME,),
+    empty_volume_replaces_data_only_after_a_release: (Fault.CHANGE_IS_NOT_CHECKED,),
 }
 
 

@@ -82,15 +82,48 @@ class Cluster:
         if self.manager.deploy(replica) and len(homes) > 1:
             self.oracle.joined_in_use = True
 
+    def remove_service(self, replica: Replica) -> None:
+        if replica in self.manager.replicas:
+            self.manager.remove_replica(replica)
+            self.counts["removed service"] += 1
+
+    def change_service(self, old: Replica, new: Replica, is_released: bool = False) -> None:
+        """A rename, or an edit of the mounts. `is_released` stands for "stack release"."""
+        if old not in self.manager.replicas or new in self.manager.replicas:
+            return
+        others = tuple(replica for replica in self.manager.replicas if replica != old)
+        homes = {home.machine for home in self.manager.homes(new.volumes).values()}
+        if not self.manager.change(old, new, is_released):
+            self.counts["refused change"] += 1
+            return
+        if not is_released:
+            self.oracle.check_change(old, new, others, self.manager.up - self.manager.awaited)
+        self.oracle.joined_in_use |= len(homes) > 1
+        self.counts["changed service"] += 1
+
+    def drain(self, machine: int, is_drained: bool = True) -> None:
+        """Running tasks continue until their data is moved, which is an event of its own."""
+        self.manager.drained = self.manager.drained | {machine} if is_drained else self.manager.drained - {machine}
+
+    def constrain(self, replica: Replica, machine: int, excludes: bool = True) -> None:
+        entry = {(replica.name, machine)}
+        self.manager.constraints = self.manager.constraints | entry if excludes else self.manager.constraints - entry
+
+    def _excluded(self, group: Group) -> set[int]:
+        names = {replica.name for replica in self.manager.replicas if not set(group).isdisjoint(replica.volumes)}
+        return {*self.manager.drained, *(machine for name, machine in self.manager.constraints if name in names)}
+
     def assign(self, replica: Replica, preferred: int) -> Task | None:
         self.deploy(replica)
         if replica not in self.manager.replicas or preferred not in self.manager.up:
             return None
         task = self.manager.place(replica, preferred)
         if isinstance(task, Wait):
-            self.oracle.check_wait(self.manager.group(replica.volumes[0]), task, self.manager.up)
+            group = self.manager.group(replica.volumes[0])
+            self.oracle.check_wait(group, task, self.manager.up, self._excluded(group))
             self.counts[f"wait {task.reason.name}"] += 1
             return None
+        require(task.machine not in self._excluded(replica.volumes), "a task was assigned to an excluded machine")
         self.oracle.on_assignment(task)
         return task
 
@@ -244,7 +277,7 @@ class Cluster:
         wait = self.manager.locate(group, preferred)
         if not isinstance(wait, Wait):
             return
-        self.oracle.check_wait(group, wait, self.manager.up)
+        self.oracle.check_wait(group, wait, self.manager.up, self._excluded(group))
         if wait.reason is Reason.NOT_REPORTED:
             self.remove(wait.machine)
             require(self.manager.locate(group, preferred) != wait, "node rm has not ended a wait")
@@ -254,7 +287,7 @@ class Cluster:
             return
         candidates = (preferred, wait.machine, *sorted(self.manager.up))
         chosen = next((machine for machine in candidates if self.manager.can_use(group, machine)), None)
-        if chosen is None:  # other slots have all machines that are up, so the replica needs a further one
+        if chosen is None:  # other slots have all machines that are up and allowed, so the replica needs a further one
             chosen = len(self.machines)
             self.machines.append(Machine())
             self.connect(chosen)

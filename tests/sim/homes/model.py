@@ -19,6 +19,10 @@ Rules:
    the group until the next decision. An import that names no slot holds none of the replicas that are spread. A prune
    deletes a written copy only if it is retired, and only while the home has its own.
 4. After a restore of the state, nothing is placed until each known machine has reported or has been removed.
+5. A drain or a constraint excludes a machine for new tasks, and changes no home. A group whose data is there waits for
+   a move or another decision.
+6. A home belongs to its volumes, and not to a service, so the removal or the rename of a service changes no record. A
+   change that gives a service another volume in place of written data is refused, until the user has released that.
 
 Exceptions:
 
@@ -54,6 +58,10 @@ class Fault(enum.Enum):
     NEW_HOME_KEEPS_RETIRED = enum.auto()
     MOVE_IS_NOT_COMPARED = enum.auto()
     UNKNOWN_IMAGE_STARTS = enum.auto()
+    EXCLUSION_IS_IGNORED = enum.auto()
+    EXCLUSION_LEAVES_DATA = enum.auto()
+    REMOVAL_FORGETS_HOME = enum.auto()
+    CHANGE_IS_NOT_CHECKED = enum.auto()
 
 
 class Volume(NamedTuple):
@@ -129,11 +137,13 @@ class Task(NamedTuple):
 
 
 class Reason(enum.Enum):
-    """Why a group waits. "node rm" ends the first wait, and "volume use" each of the others. A move also ends SPLIT."""
+    """Why a group waits. "node rm" ends the first wait, and "volume use" each of the others. A move also ends SPLIT
+    and EXCLUDED."""
     NOT_REPORTED = enum.auto()  # rule 4
     HELD = enum.auto()  # rule 3
     SPLIT = enum.auto()  # the group has data on two machines
     DOWN = enum.auto()  # the home is down or removed
+    EXCLUDED = enum.auto()  # rule 5
     MISSING = enum.auto()  # the home lacks its copy
     OCCUPIED = enum.auto()  # the name is taken there, by other data or by another slot
     STOPPING = enum.auto()  # a task elsewhere may still write to an unwritten volume; this also ends by itself
@@ -243,6 +253,8 @@ class Manager:
     up: frozenset[int] = frozenset()
     awaited: frozenset[int] = frozenset()
     learned: frozenset[Volume] = frozenset()  # the VOLUMEs of images that a machine has reported
+    drained: frozenset[int] = frozenset()
+    constraints: frozenset[tuple[str, int]] = frozenset()  # a replica's name, and a machine that it excludes
 
     # Questions about the records
 
@@ -259,6 +271,16 @@ class Manager:
 
     def tied_machines(self, group: Group) -> list[int]:
         return sorted({home.machine for home in self.homes(group).values() if home.ties})
+
+    def allows(self, group: Group, machine: int) -> bool:
+        """Rule 5. All replicas of a group run together, so the constraints of each count."""
+        if self.fault is Fault.EXCLUSION_IS_IGNORED:
+            return True
+        return machine not in self.drained and not any(
+            (replica.name, machine) in self.constraints for replica in self.replicas if replica.volumes[0] in group)
+
+    def allowed(self, group: Group, preferred: int) -> list[int]:
+        return [machine for machine in (preferred, *sorted(self.up)) if self.allows(group, machine)]
 
     def copy_on(self, volume: Volume, machine: int) -> ReportedCopy | None:
         copy = self.reports.get(machine, {}).get(volume.name)
@@ -330,10 +352,15 @@ class Manager:
             return Wait(Reason.SPLIT, tied[1])
         homes = self.homes(group)
         active = [home.machine for volume, home in homes.items() if self.may_be_written(volume, home)]
-        vacant = (other for other in (preferred, *sorted(self.up)) if all(self.is_vacant(v, other) for v in group))
-        machine = (*tied, *active)[0] if tied or active else next(vacant, preferred)
+        if self.fault is Fault.EXCLUSION_LEAVES_DATA and tied and not self.allows(group, tied[0]):
+            return preferred
+        allowed = self.allowed(group, preferred)
+        vacant = [other for other in allowed if all(self.is_vacant(volume, other) for volume in group)]
+        machine = (*tied, *(other for other in active if other in allowed), *vacant, *allowed, preferred)[0]
         if machine not in self.up:
             return Wait(Reason.DOWN, machine)
+        if not self.allows(group, machine):
+            return Wait(Reason.EXCLUDED, machine)
         for volume in group:
             if self.is_home(volume, machine):
                 continue
@@ -349,7 +376,8 @@ class Manager:
         group = self.group(replica.volumes[0])
         self.stop([task for task in self.tasks.values() if task.replica == replica])
         if group[0].of_image and group[0] not in self.learned and not self.homes(group):
-            return self.place_unknown(replica, preferred)
+            allowed = self.allowed(group, preferred)
+            return self.place_unknown(replica, allowed[0]) if allowed else Wait(Reason.EXCLUDED, preferred)
         machine = self.locate(group, preferred)
         if isinstance(machine, Wait):
             if machine.reason is Reason.STOPPING:
@@ -367,7 +395,7 @@ class Manager:
 
     def place_unknown(self, replica: Replica, machine: int) -> Task:
         """Rule 1, for a task whose volume the leader does not know. The ID and the token are its machine's choice."""
-        may_have_data = bool(self.awaited) or any(task.replica == replica for task in self.tasks.values())
+        may_have_data = bool(self.awaited) or any(replica.volumes[0] in task.claims for task in self.tasks.values())
         starts = not may_have_data or self.fault is Fault.UNKNOWN_IMAGE_STARTS
         claim = Home(machine, unique(), unique()) if starts else Home(machine, 0, 0)
         task = Task(unique(), replica, machine, {replica.volumes[0]: claim}, wanted=starts)
@@ -405,6 +433,31 @@ class Manager:
             return False
         self.replicas += (replica,)
         return True
+
+    def remove_replica(self, replica: Replica) -> None:
+        """Rule 6. Its tasks may still write until they have ended."""
+        self.stop([task for task in self.tasks.values() if task.replica == replica])
+        self.replicas = tuple(other for other in self.replicas if other != replica)
+        if self.fault is Fault.REMOVAL_FORGETS_HOME:
+            self.records.update({volume: Record() for volume in replica.volumes})
+
+    def change(self, old: Replica, new: Replica, is_released: bool) -> bool:
+        """Rule 6: replaces a replica at once, unless written data would lose its last mount to an empty place."""
+        others = tuple(replica for replica in self.replicas if replica != old)
+        mounted = {volume for replica in (*others, new) for volume in replica.volumes}
+        loses = any(self.has_data(volume) for volume in old.volumes if volume not in mounted)
+        gets_empty = any(not self.has_data(volume) for volume in new.volumes if volume not in old.volumes)
+        if loses and gets_empty and not is_released and self.fault is not Fault.CHANGE_IS_NOT_CHECKED:
+            return False
+        if not replace(self, replicas=others).deploy(new):
+            return False
+        self.remove_replica(old)
+        self.replicas += (new,)
+        return True
+
+    def has_data(self, volume: Volume) -> bool:
+        home = self.records[volume].home
+        return bool(home and home.written) or bool(self.other_copies(volume))
 
     def stop(self, tasks: list[Task]) -> None:
         for task in tasks:
@@ -484,7 +537,7 @@ class Manager:
         return Decision(volume, frozenset(other for other, _ in others), outdated=has_data and by_user)
 
     def can_use(self, group: Group, machine: int) -> bool:
-        return machine in self.up and all(
+        return machine in self.up and self.allows(group, machine) and all(
             ((copy := self.copy_on(volume, machine)) and copy.written) or self.is_vacant(volume, machine)
             for volume in group)
 
@@ -502,7 +555,7 @@ class Manager:
         if not isinstance(wait, Wait) or wait.reason in (Reason.NOT_REPORTED, Reason.STOPPING):
             return []
         available = [home.machine for volume, home in self.homes(group).items()
-                     if home.written and home.machine in self.up and self.is_home(volume, home.machine)]
+                     if home.written and self.can_use(group, home.machine) and self.is_home(volume, home.machine)]
         machine = (*available, machine)[0]
         if not self.can_use(group, machine):
             return []
@@ -528,7 +581,7 @@ class Manager:
 
     def movable(self, group: Group, source: int, target: int) -> dict[Volume, Home]:
         """The homes that a move takes along: all of the group on the source, or none."""
-        if source == target or not {source, target} <= self.up:
+        if source == target or not {source, target} <= self.up or not self.allows(group, target):
             return {}
         if self.awaited or any(self.holders(volume) for volume in group):
             return {}

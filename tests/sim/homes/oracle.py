@@ -6,14 +6,15 @@
 2. No prune or move deletes the only copy of such a write.
 3. No task starts without a write that the leader could know of, unless a decision has left that write behind.
 4. Each wait has a cause that the rules name. In particular, nothing waits for a machine that has no data.
+5. No change of a service leaves the last mount of a reported write for an empty place, unless a user has released it.
 
-cluster.py checks that each wait is ended by one command.
+cluster.py checks that each wait is ended by one command, and that no task is assigned to an excluded machine.
 """
 from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from model import Decision, Group, Machine, Reason, Task, Volume, Wait, Write
+from model import Decision, Group, Machine, Reason, Replica, Task, Volume, Wait, Write
 
 
 class Violation(Exception):
@@ -88,6 +89,13 @@ class Oracle:
         lacking = self.expected[task.id] - self.given_up - self.left_behind - self.on_disk(task.machine)
         require(not lacking, "a task has started without its data")
 
+    def check_change(self, old: Replica, new: Replica, others: tuple[Replica, ...], up: frozenset[int]) -> None:
+        mounted = {volume for replica in (*others, new) for volume in replica.volumes}
+        known = (self.reported - self.given_up) & set().union(*map(self.on_disk, up))
+        loses = any(write.volume in old.volumes and write.volume not in mounted for write in known)
+        empty = set(new.volumes) - set(old.volumes) - {write.volume for write in self.writes}
+        require(not (loses and empty), "a service has got an empty volume in place of its data")
+
     def check_deletion(self, deleted: frozenset[Write]) -> None:
         remaining = (self.on_disk(machine) for machine in range(len(self.machines)))
         require(not deleted.difference(self.given_up, *remaining), "the only copy of a write was deleted")
@@ -97,7 +105,7 @@ class Oracle:
         writes = {write for write in self.writes if write.volume == volume}
         require(not writes.difference(self.given_up, *map(self.on_disk, visible)), "a write was lost silently")
 
-    def check_wait(self, group: Group, wait: Wait, up: frozenset[int]) -> None:
+    def check_wait(self, group: Group, wait: Wait, up: frozenset[int], excluded: set[int]) -> None:
         written = any(write.volume in group for write in self.writes)
         tied = written or not self.named_with_writer.isdisjoint(group)
         unobserved = any((volume.name, wait.machine) in self.unobserved for volume in group)
@@ -107,8 +115,9 @@ class Oracle:
             Reason.HELD: written and (self.restored or unobserved),
             Reason.SPLIT: tied and (self.joined_in_use or (len(group) > 1 and has_unknown_copy)),
             Reason.DOWN: tied and wait.machine not in up,
+            Reason.EXCLUDED: wait.machine in excluded and (tied or up <= excluded),
             Reason.MISSING: written and (self.restored or not self.failed_moves.isdisjoint(group)),
             Reason.OCCUPIED: written or group[0].slot != 0,
-            Reason.STOPPING: wait.machine in up and len(group) > 1,
+            Reason.STOPPING: wait.machine in up and (len(group) > 1 or wait.machine in excluded),
         }
         require(has_cause[wait.reason], f"a wait has no cause: {wait.reason.name}")
