@@ -289,7 +289,7 @@ static bool is_home_before_rename(const struct placement *p, const Swarm__V1__Vo
         const struct view_service *s =
             view_as_service(view_by_name(p->view, VIEW_SERVICE, home->users[i]->service));
 
-        if (!rename_may_continue(p->q->task->service->s, home->users[i]->service))
+        if (!rename_may_continue(p->view, p->q->task->service->s, home->users[i]->service))
             return false;
         /* If the rename is undone, the former name exists again, but only waits for this service to be removed. */
         if (s == NULL || rename_position(s->s, p->q->task->service->o->key) < s->s->n_renamed_from)
@@ -307,9 +307,9 @@ static bool is_home_of_stack(const struct placement *p, const Swarm__V1__VolumeC
         const char *user = home->users[i]->service;
 
         if (strcmp(user, p->slot.service) == 0 ||
-            rename_is_of_stack(p->q->task->service->s, user) ||
+            rename_is_of_stack(p->view, p->q->task->service->s, user) ||
             (view_by_name(p->view, VIEW_SERVICE, user) == NULL &&
-             rename_may_continue(p->q->task->service->s, user)))
+             rename_may_continue(p->view, p->q->task->service->s, user)))
             return true;
     }
     return false;

@@ -9,6 +9,7 @@
 #include "common/rules/label.h"
 #include "common/rules/service/program.h"
 #include "manager/view/predicates.h"
+#include "manager/view/stack/claims.h"
 #include "manager/view/stack/stack.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
@@ -31,32 +32,28 @@ const struct view_service *rename_next_dropped(const struct view *v, const char 
     return NULL;
 }
 
-bool rename_runs_same_program(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b)
-{
-    return sw_program_is_same(SW_PROGRAM_OF(a->task->container), SW_PROGRAM_OF(b->task->container));
-}
-
-bool rename_is_of_stack(const Swarm__V1__Service *s, const char *name)
+bool rename_is_of_stack(const struct view *v, const Swarm__V1__Service *s, const char *name)
 {
     const char *stack = stack_name_of(s->spec->annotations);
+    const struct view_service *other = view_service_by_name(v, name);
 
-    return stack != NULL && strncmp(name, stack, strlen(stack)) == 0 && name[strlen(stack)] == '_';
+    return other != nullptr ? stack_owns(stack, other->s->spec->annotations)
+                            : claims_name_service(v, stack, name);
 }
 
-bool rename_may_continue(const Swarm__V1__Service *s, const char *former)
+bool rename_may_continue(const struct view *v, const Swarm__V1__Service *s, const char *former)
 {
-    return s->n_renamed_from > 0 || rename_is_of_stack(s, former);
+    return s->n_renamed_from > 0 || rename_is_of_stack(v, s, former);
 }
 
 bool rename_may_follow(const struct view *v, const char *former)
 {
-    /* The name of a stack may contain underscores too. */
-    for (const char *end = strchr(former, '_'); end != NULL; end = strchr(end + 1, '_')) {
-        SW_CLEANUP(sw_free_ptr) char *name = sw_strndup(former, (size_t)(end - former));
-        const Swarm__V1__Stack *stack = stack_find(v, name);
+    resource_each(r, v, RESOURCE_STACK)
+    {
+        const Swarm__V1__Stack *stack = stack_of(v, r);
 
         if (stack != NULL && stack->attempt->phase == STACK_PHASE(APPLYING) &&
-            stack->attempt->kind != STACK_KIND(REMOVAL))
+            stack->attempt->kind != STACK_KIND(REMOVAL) && claims_name_service(v, r->name, former))
             return true;
     }
     return false;
@@ -68,15 +65,27 @@ static void add_key(Swarm__V1__Service *s, uint64_t key)
     s->renamed_from[s->n_renamed_from++] = key;
 }
 
-static bool is_same(const Swarm__V1__ServiceSpec *next, const Swarm__V1__ServiceSpec *old)
+static void add_if_shared(Swarm__V1__Service *s, const struct view_service *old)
 {
-    return shared_mount_find(next, old) != NULL && rename_runs_same_program(next, old);
+    if (s->n_renamed_from < RENAMED_FROM_MAX && shared_mount_find(s->spec, old->s->spec) != NULL)
+        add_key(s, old->o->key);
 }
 
-static void add_if_same(Swarm__V1__Service *s, const struct view_service *old)
+static bool runs_same_program(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b)
 {
-    if (s->n_renamed_from < RENAMED_FROM_MAX && is_same(s->spec, old->s->spec))
-        add_key(s, old->o->key);
+    return sw_program_is_same(SW_PROGRAM_OF(a->task->container), SW_PROGRAM_OF(b->task->container));
+}
+
+/* A project removes what has left its file, so a service that it keeps is in an inactive profile. One that a restored
+ * revision keeps has run beside the others. A job ends by itself. */
+static bool has_left_file(const struct view *v, const char *stack,
+                          const struct view_service *dropped)
+{
+    const Swarm__V1__Stack *record = stack != nullptr ? stack_find(v, stack) : nullptr;
+    const Swarm__V1__StackAttempt *a = record != nullptr ? record->attempt : nullptr;
+
+    return !mode_is_job(dropped->s->spec) && !(a != nullptr && a->phase == STACK_PHASE(APPLYING) &&
+                                               (a->is_project || a->kind == STACK_KIND(ROLLBACK)));
 }
 
 void rename_begin(const struct view *v, Swarm__V1__Service *s, const char *dropped, int64_t now_ns)
@@ -84,8 +93,10 @@ void rename_begin(const struct view *v, Swarm__V1__Service *s, const char *dropp
     const char *stack = view_label(s->spec->annotations, SW_LABEL_STACK);
     const struct view_service *old;
 
-    for (const char *rest = dropped; (old = rename_next_dropped(v, &rest)) != NULL;)
-        add_if_same(s, old);
+    for (const char *rest = dropped; (old = rename_next_dropped(v, &rest)) != NULL;) {
+        if (has_left_file(v, stack, old) || runs_same_program(s->spec, old->s->spec))
+            add_if_shared(s, old);
+    }
     if (dropped != NULL || stack == NULL || shared_mount_find(s->spec, s->spec) == NULL)
         return;
     sw_list_each(l, view_list(v, VIEW_SERVICE))
@@ -96,8 +107,9 @@ void rename_begin(const struct view *v, Swarm__V1__Service *s, const char *dropp
         if ((int64_t)old->s->meta->updated_ns > now_ns - RENAME_DEPLOY_NS)
             continue;
         its_stack = view_label(old->s->spec->annotations, SW_LABEL_STACK);
-        if (its_stack != NULL && strcmp(its_stack, stack) == 0)
-            add_if_same(s, old);
+        if (its_stack != NULL && strcmp(its_stack, stack) == 0 &&
+            runs_same_program(s->spec, old->s->spec))
+            add_if_shared(s, old);
     }
     s->rename_presumed = s->n_renamed_from > 0;
 }
@@ -183,7 +195,7 @@ bool rename_holds(const struct view *v, const Swarm__V1__Service *s, struct sw_b
         sw_buf_printf(
             why,
             "waiting until service %s is removed, which %s no longer in the stack file or its "
-            "active profiles and writes to %s with the same program: deploy with --prune. To let "
+            "active profiles and writes to %s: deploy with --prune. To let "
             "both write there, put it back into the file or select its profile, and run "
             "\"swarm stack deploy\"",
             old->s->spec->annotations->name, s->rename_presumed ? "seems to be" : "is", place);
@@ -198,7 +210,7 @@ bool rename_is_successor(const struct view *v, const Swarm__V1__ServiceSpec *nex
     const struct view_service *s = view_service_by_name(v, next->annotations->name);
 
     return (s == NULL || rename_position(s->s, old->meta->key) < s->s->n_renamed_from) &&
-           next->mode_case == old->spec->mode_case && is_same(next, old->spec);
+           next->mode_case == old->spec->mode_case && shared_mount_find(next, old->spec) != NULL;
 }
 
 bool rename_has_placed_task(const struct view_service *s)
@@ -233,16 +245,19 @@ static void pass_home(const Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *ho
 }
 
 /* Slot 1 stands for all in the paths that do not contain the slot number. */
-static void pass_slot(struct volume_batch *b, const struct view_service *old, const char *name,
-                      uint64_t slot)
+static void pass_slot(struct volume_batch *b, const struct view_service *old,
+                      const Swarm__V1__ServiceSpec *next, const char *name, uint64_t slot)
 {
+    SW_CLEANUP(local_volumes_fini) struct local_volumes wanted = { 0 };
     SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
 
     local_data_of_slot(b->view, old->s->spec, old->o->id, slot, &data);
+    local_data_of_slot(b->view, next, nullptr, slot, &wanted);
     for (size_t i = 0; i < data.n; i++) {
         Swarm__V1__Volume *record;
 
-        if (!folder_is_name(data.names[i]) || volume_batch_get(b, data.names[i]) == NULL ||
+        if (!folder_is_name(data.names[i]) || !local_volumes_has(&wanted, data.names[i]) ||
+            volume_batch_get(b, data.names[i]) == NULL ||
             (slot != 1 && !(data.flags[i] & LOCAL_OF_SLOT)))
             continue;
         record = volume_batch_edit(b, data.names[i]);
@@ -251,13 +266,14 @@ static void pass_slot(struct volume_batch *b, const struct view_service *old, co
     }
 }
 
-void rename_pass_folders(struct volume_batch *b, const struct view_service *old, const char *name)
+void rename_pass_folders(struct volume_batch *b, const struct view_service *old,
+                         const Swarm__V1__ServiceSpec *next)
 {
     const uint64_t replicas = mode_is_replicated(old->s->spec) ? mode_replicas(old->s->spec) : 0;
-    SW_CLEANUP(sw_free_ptr) char *lower = sw_strdup(name);
+    SW_CLEANUP(sw_free_ptr) char *lower = sw_strdup(next->annotations->name);
 
     for (char *c = lower; *c != '\0'; c++)
         *c = (char)tolower((unsigned char)*c);
     for (uint64_t slot = 1; slot == 1 || (slot <= replicas && slot <= VOLUME_SLOTS_MAX); slot++)
-        pass_slot(b, old, lower, slot);
+        pass_slot(b, old, next, lower, slot);
 }

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  * rename.h - keeps a service that was renamed in a stack file from becoming a second writer. Pure.
  *
- * A deploy without --prune leaves the service with the old name running. A new service is taken for a
- * dropped one under another name if both write to the same directory with the same command and image name.
- * Its tasks then stay pending while the old one exists and they have that directory in common.
+ * A deploy without --prune leaves the service with the old name running. The tasks of a new service stay pending while a
+ * service that has left the file exists and writes to the same directory. A job, or a service in an inactive profile of a
+ * project, holds only one with the same command and image name.
  *
- * Our client says which services its file has dropped. Docker's does not, but it updates every service of
- * the file. A service of the same stack is therefore presumed to be dropped if nobody has changed it within
- * RENAME_DEPLOY_NS before the new one is created, and nobody updates it within that time afterwards.
+ * Our client says which services have left its file. Docker's does not, but it updates every service of the file. Only
+ * for that client, a service of the same stack is presumed to have left if it has the same command and image name, and
+ * nobody has changed it within RENAME_DEPLOY_NS before the new one is created, or updates it within that time afterwards.
  *
  * A @dropped argument is a list of service names with commas, or NULL if the client has sent none. */
 #ifndef SWARM_MANAGER_VOLUME_RENAME_H
@@ -45,27 +45,25 @@ size_t rename_position(const Swarm__V1__Service *s, uint64_t key);
 /** rename_holds() - true if the tasks of @s must wait, with the reason and the way out appended to @why. */
 bool rename_holds(const struct view *v, const Swarm__V1__Service *s, struct sw_buf *why);
 
-/** rename_is_successor() - true if @next is @old under another name: it has the same mode, and so the same slot numbers,
- * runs the same program on the same directory, and either does not exist yet or waits for the removal of @old. */
+/** rename_is_successor() - true if @next takes over a directory to which @old writes: it has the same mode, and so the same
+ * slot numbers, and either does not exist yet or waits for the removal of @old. */
 bool rename_is_successor(const struct view *v, const Swarm__V1__ServiceSpec *next,
                          const Swarm__V1__Service *old);
-/** rename_pass_folders() - add the service @name to the users of the written folders of @old. It is then tied to them as
+/** rename_pass_folders() - add @next to the users of the written folders that both it and @old have. It is then tied to them as
  * @old was, whatever its constraints are and whoever else uses that path. A slot that has a home keeps it. Of paths that
  * contain the slot number, only those of the present replicas are passed on. */
-void rename_pass_folders(struct volume_batch *b, const struct view_service *old, const char *name);
+void rename_pass_folders(struct volume_batch *b, const struct view_service *old,
+                         const Swarm__V1__ServiceSpec *next);
 /** rename_has_placed_task() - true if an existing task of @s has a node. False for a service whose tasks were deleted. */
 bool rename_has_placed_task(const struct view_service *s);
 
-/** rename_is_of_stack() - true if @name is one that the stack of @s gives to its services. */
-bool rename_is_of_stack(const Swarm__V1__Service *s, const char *name);
-/** rename_may_continue() - true if @s may be another name for the service @former: it has taken one for renamed, or
- * @former is a name of its stack. A deploy removes the old service first, so then renamed_from is empty. */
-bool rename_may_continue(const Swarm__V1__Service *s, const char *former);
+/** rename_is_of_stack() - true if the service @name is in the stack of @s, or was removed and has a claim there. */
+bool rename_is_of_stack(const struct view *v, const Swarm__V1__Service *s, const char *name);
+/** rename_may_continue() - true if @s may have the data of the service @former: it has waited for one, or @former is of
+ * its stack. A deploy removes the old service first, so then renamed_from is empty. */
+bool rename_may_continue(const struct view *v, const Swarm__V1__Service *s, const char *former);
 /** rename_may_follow() - true if a deploy of the stack of the removed service @former has yet to write all services. */
 bool rename_may_follow(const struct view *v, const char *former);
-
-/** rename_runs_same_program() - true if both have the same command and image name, whatever the tag. */
-bool rename_runs_same_program(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b);
 
 /** rename_next_dropped() - iterate over the existing services of a @dropped list, from *@rest = @dropped.
  * Return: NULL at the end. */

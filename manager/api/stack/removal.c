@@ -114,23 +114,22 @@ static bool takes_from(const struct view *v, const Swarm__V1__ServiceSpec *next,
            (shared_mount_find(old, next) != NULL && shared_mount_find(old, s->s->spec) == NULL);
 }
 
-/* Return: the new name of @old in @m; NULL if it has none, or if that could also be the new name of one of the @others.
- * Those of an earlier batch no longer count, so a deploy that removes more than a batch may choose among equal ones. */
-static const char *new_name(const struct view *v, const Swarm__V1__StackManifest *m,
-                            const struct keys *others, const Swarm__V1__Service *old)
+/* Ties each new service of @m to the folders that it takes over from @old, unless it also takes over from one of the
+ * @others. Those of an earlier batch no longer count. */
+static void pass_folders(struct volume_batch *b, const Swarm__V1__StackManifest *m,
+                         const struct keys *others, const struct view_service *old)
 {
-    const Swarm__V1__ServiceSpec *next = NULL;
-    size_t n_new = 0, n_old = 0;
-
     for (size_t i = 0; i < m->n_services; i++) {
-        if (rename_is_successor(v, spec_at(v, m, i), old)) {
-            next = spec_at(v, m, i);
-            n_new++;
-        }
+        const Swarm__V1__ServiceSpec *next = spec_at(b->view, m, i);
+        size_t n_old = 0;
+
+        if (!rename_is_successor(b->view, next, old->s))
+            continue;
+        for (size_t k = 0; k < others->n; k++)
+            n_old += rename_is_successor(b->view, next, view_service(b->view, others->v[k])->s);
+        if (n_old == 1)
+            rename_pass_folders(b, old, next);
     }
-    for (size_t i = 0; n_new == 1 && i < others->n; i++)
-        n_old += rename_is_successor(v, next, view_service(v, others->v[i])->s);
-    return n_old == 1 ? next->annotations->name : NULL;
 }
 
 bool stack_make_room(struct stack_step *x)
@@ -151,10 +150,7 @@ bool stack_make_room(struct stack_step *x)
         while (k < m->n_services + m->n_kept && !takes_from(x->view, spec_at(x->view, m, k), old))
             k++;
         if (k < m->n_services + m->n_kept && !is_running_step(x, others.v[i])) {
-            const char *name = new_name(x->view, m, &others, old);
-
-            if (name != NULL)
-                rename_pass_folders(&folders, s, name);
+            pass_folders(&folders, m, &others, s);
             remove_service(x, old);
         } else if (restores && is_step(x->view, old) && old->skipped_version != old->spec_version) {
             txn_edit_service(x->txn, s)->skipped_version = old->spec_version;

@@ -14,17 +14,6 @@
 static constexpr size_t MOUNTS_MAX = 64;              /* of a service */
 static constexpr size_t RECORD_BYTES_MAX = 512 << 10; /* about 3,000 claims */
 
-const Swarm__V1__StackClaims *claims_stored(const struct view *v, const char *stack)
-{
-    static const Swarm__V1__StackClaims none = SWARM__V1__STACK_CLAIMS__INIT;
-    const Swarm__V1__StackClaims *all =
-        stack != nullptr
-            ? resource_get(v, RESOURCE_STACK_CLAIMS, stack, &swarm__v1__stack_claims__descriptor)
-            : nullptr;
-
-    return all != nullptr ? all : &none;
-}
-
 const char *claims_own_part(const char *stack, const char *name)
 {
     const size_t len = strlen(stack);

@@ -4,14 +4,9 @@
 #define SWARM_MANAGER_STORAGE_CLAIMS_CLAIMS_H
 
 #include "manager/storage/claims/source.h"
-#include "manager/view/resource/resource.h"
-#include "swarm/v1/stack_claims.pb-c.h"
+#include "manager/view/stack/claims.h"
 
-#define CLAIM_STATE(name) SWARM__V1__STACK_CLAIM__STATE__##name
-
-/** claims_stored() - the record of @stack, borrowed from @v. Never NULL: it is empty if there is none, or @stack is NULL. */
-const Swarm__V1__StackClaims *claims_stored(const struct view *v, const char *stack);
-/** claims_now() - that record, as it will be once it follows the present services. It reads all services. The mounted
+/** claims_now() - the record of @stack, as it will be once it follows the present services. It reads all services. The mounted
  * claims come first.
  * Return: release with pb_free(). */
 Swarm__V1__StackClaims *claims_now(const struct view *v, const char *stack, int64_t now_ns);

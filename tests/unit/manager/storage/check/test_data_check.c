@@ -1198,7 +1198,8 @@ static void services_of_one_stack_share_a_volume_unless_one_is_dropped(void **st
     (void)state;
     deploy(with("s_app", "data"), "");
     assert_string_equal(ask_about(with("s_cron", "data"), ""), "");
-    expect(ask_about(imaged(with("s_new", "data"), "other"), "s_app"), "can both write");
+    expect(ask_about(imaged(with("s_new", "data"), "other"), "s_app"),
+           "is waiting until service s_app");
 }
 
 static void file_that_the_other_stack_only_reads_is_not_shared(void **state)
@@ -1237,7 +1238,7 @@ static void renamed_service_waits_until_the_old_one_is_gone(void **state)
     assert_string_equal(
         ask_about(imaged(with("s_pg", "data"), "docker.io/library/postgres:17@sha256:0"), "x,s_db"),
         "service s_pg is waiting until service s_db is removed, which is no longer in the stack "
-        "file or its active profiles and writes to volume data with the same program: deploy with "
+        "file or its active profiles and writes to volume data: deploy with "
         "--prune. To let both write there, put it back into the file or select its profile, and "
         "run \"swarm stack deploy\"\n");
     pg = deploy(imaged(with("s_pg", "data"), "postgres:17"), "s_db");
@@ -1252,7 +1253,7 @@ static void renamed_service_waits_until_the_old_one_is_gone(void **state)
     assert_int_equal(task(pg, 1)->node, node);
 }
 
-static void other_program_or_a_service_of_the_file_is_no_rename(void **state)
+static void writer_waits_for_any_service_that_has_left_the_file(void **state)
 {
     Swarm__V1__Service *s = with("s_dump", "data");
     Swarm__V1__ContainerSpec *c = s->spec->task->container;
@@ -1261,8 +1262,10 @@ static void other_program_or_a_service_of_the_file_is_no_rename(void **state)
     deploy(with("s_db", "data"), "");
     pass(3600);
     pb_add(&c->n_args, &c->args, sw_strdup("pg_dump"));
-    assert_true(runs(deploy(s, "s_db")));
-    assert_true(runs(deploy(imaged(with("s_a", "data"), "host:5000/postgres"), "s_db")));
+    assert_false(runs(deploy(s, "s_db")));
+    assert_false(runs(deploy(imaged(with("s_a", "data"), "s_a:latest"), "s_db")));
+    assert_true(runs(deploy(reading(with("s_reader", "data")), "s_db")));
+    assert_true(runs(deploy(imaged(with("s_b", "data"), "host:5000/postgres"), NULL)));
     assert_true(runs(deploy(with("s_twin", "data"), "")));
 }
 
@@ -1404,7 +1407,7 @@ int main(void)
         T(file_that_the_other_stack_only_reads_is_not_shared),
         T(system_paths_and_separate_nodes_are_not_shared),
         T(renamed_service_waits_until_the_old_one_is_gone),
-        T(other_program_or_a_service_of_the_file_is_no_rename),
+        T(writer_waits_for_any_service_that_has_left_the_file),
         T(file_that_has_both_services_again_ends_the_wait),
         T(rename_by_dockers_client_is_presumed_unless_the_deploy_updates_both),
         T(update_of_the_old_service_does_not_end_a_known_rename),
