@@ -217,7 +217,7 @@ static void put_continuation_by_copy(struct sw_buf *out, const struct losses *al
         return;
     sw_buf_puts(out, " && ");
     put_update(out, l, m);
-    if (writer->s->stopped_ns == 0)
+    if (writer != nullptr && writer->s->stopped_ns == 0)
         sw_buf_printf(out, " && swarm service start %s", service_of(l));
 }
 

@@ -373,8 +373,9 @@ void warn_of_former_volumes(const struct data_change *c, struct data_answer *a)
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__StackClaims *had = pb_new(&swarm__v1__stack_claims__descriptor);
 
-    if (c->service != nullptr)
-        claims_add_service(had, c->view, c->service->s->spec);
+    if (c->service == nullptr)
+        return;
+    claims_add_service(had, c->view, c->service->s->spec);
     for (size_t i = 0; i < had->n_claims; i++) {
         const Swarm__V1__StackClaim *claim = had->claims[i];
         const Swarm__V1__Mount at = { .target = claim->target };
