@@ -106,11 +106,12 @@ def test_update_keeps_all_data(lab: Lab, folder: pathlib.Path) -> None:
 
 
 @step(test_update_keeps_all_data)
-def test_same_files_as_staging_are_warned_only_of_folders_that_both_write_to(lab: Lab, folder: pathlib.Path) -> None:
-    staging = {f"{name}-staging": STACKS[name] for name in ("cloud", "php", "schema", "photos")}
-    assert_exactly(deploy(lab, folder, staging, 3),
-                   "services photos-staging_db and photos_db can both write to .*/database,",
-                   "services photos-staging_server and photos_server can both write to .*/upload,")
+def test_same_files_as_staging_are_refused_only_for_folders_that_both_write_to(lab: Lab, folder: pathlib.Path) -> None:
+    staging = {f"{name}-staging": STACKS[name] for name in ("cloud", "php", "schema")}
+    assert_exactly(deploy(lab, folder, staging, 3))
+    said = swarm(lab, "stack", "deploy", "--resolve-image", "never", "-c", folder / "own" / "photos.yml",
+                 "photos-staging", env={"RELEASE": "3"}, fails=True).stderr
+    assert sorted(re.findall(r"/(\w+) belongs to stack photos,", said)) == ["database", "upload"]
     wait_content(lab, "schema-staging_db", TABLE, "release 3\n")
     swarm(lab, "stack", "rm", *staging)
 
