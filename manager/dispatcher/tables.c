@@ -212,6 +212,8 @@ Swarm__V1__NetworkService *tables_service(const struct view *v, const struct vie
     pb_set_string(&out->name, a != NULL ? a->name : "");
     if (stack != NULL)
         pb_set_string(&out->stack, stack);
+    if (stack != NULL && stack_find(v, stack) != NULL)
+        pb_set_string(&out->project, stack_find(v, stack)->project);
     out->key = svc->o->key;
     out->vip = vip_on(svc->s, network);
     out->replacing = tables_service_is_replacing(v, svc->s);

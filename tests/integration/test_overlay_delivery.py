@@ -8,8 +8,10 @@ import time
 
 import pytest
 
+from helpers.cli import swarm
 from helpers.inside import Netns, ask
 from helpers.lab import make_lab, wait_for
+from helpers.project_folder import write
 
 NETWORKS = {"sealed": "10.61.0", "clear": "10.62.0"}
 GROUP = "239.1.2.3"
@@ -139,6 +141,26 @@ networks:
             own = ask(pid, query.format(name + "_db"))[1]
             assert len(own) == 1 and ask(pid, query.format("db"))[1] == own
     lab.docker("stack", "rm", "blue", "red")
+
+
+def test_short_name_does_not_lead_to_another_stack_of_the_project(lab, tmp_path):
+    def deploy(folder, stack, service):
+        write(tmp_path / folder, {"compose.yaml": f"""
+services:
+  {service}: {{image: "busybox:1", command: sleep 1000, stop_grace_period: 0s}}
+networks:
+  default: {{name: sealed, external: true}}
+"""})
+        swarm(lab, "deploy", stack, cwd=tmp_path / folder)
+        task = lab.wait_running(f"{stack}_{service}", 1)[0]
+        return lab.container_pid(task, lab.number_of(task["NodeID"]))
+
+    shop, staging, other = deploy("shop", "shop", "db"), deploy("shop", "staging", "mail"), deploy("b", "other", "proxy")
+    for pid in shop, staging, other:
+        wait_for("all stacks", lambda pid=pid: all(ask(pid, name)[1] for name in ("shop_db", "staging_mail", "proxy")))
+    assert not ask(staging, "db")[1] and not ask(shop, "mail")[1]
+    assert ask(other, "db")[1] and ask(other, "mail")[1]
+    swarm(lab, "stack", "rm", "shop", "staging", "other")
 
 
 def test_name_resolves_to_the_address_in_use_after_a_restart(lab, start):

@@ -5,6 +5,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
+#include "manager/api/stack/project.h"
 #include "manager/api/stack/removed.h"
 #include "manager/api/stack/replicate.h"
 #include "manager/api/stack/request.h"
@@ -214,6 +215,7 @@ int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err)
         record_inputs(r, s);
     }
     stack_copy_commit(r, s, x);
+    stack_project_commit(v, r->name, s);
     stack_replicate_commit(r, s, x);
     drop_old_revisions(s);
     s->pass++;

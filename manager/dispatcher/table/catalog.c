@@ -306,7 +306,14 @@ static void on_service_change(struct catalog *c, const struct view_change *chang
         catalog_queue_tasks(c, change->key, false);
 }
 
-/* It can only clear the mark of a service, and does not while the objects of a pass are being written. */
+static const char *project_of(const struct catalog *c, const Swarm__V1__Resource *stack)
+{
+    const Swarm__V1__Stack *s = stack_of(c->o.view, stack);
+
+    return s != NULL ? s->project : "";
+}
+
+/* Apart from the project, it can only clear the mark of a service, and does not while the objects of a pass are being written. */
 static void on_stack_change(struct catalog *c, const struct view_change *change)
 {
     const Swarm__V1__Stack *after = stack_of(c->o.view, change->after);
@@ -314,6 +321,9 @@ static void on_stack_change(struct catalog *c, const struct view_change *change)
     const void *tag;
     uint64_t key;
 
+    if (strcmp(project_of(c, change->before), project_of(c, change->after)) != 0)
+        stack_list_services(c->o.view, resource_changed(change, RESOURCE_STACK)->name,
+                            &c->stale_services);
     if (after != NULL && after->attempt->phase == STACK_PHASE(APPLYING) &&
         after->attempt->n_written > 0)
         return;

@@ -279,28 +279,33 @@ static bool encode_name(const char *a, const char *b, uint8_t *out, size_t cap, 
 
 /* -------------------------------------------------------------------------------------- look-up */
 
-static bool find_exact(const struct dns_names *d, const char *stack, const char *name,
-                       struct dns_record *rec)
+enum scope : uint8_t { SCOPE_OWN_STACK, SCOPE_ALL };
+
+/* Staging must not get the database of production only because it has none. @stack: the client's, or NULL. */
+static bool find_exact(const struct dns_names *d, const char *stack, enum scope scope,
+                       const char *name, struct dns_record *rec)
 {
-    return stack != NULL ? dns_names_find_in_stack(d, stack, name, rec)
-                         : dns_names_find(d, name, rec);
+    if (scope == SCOPE_OWN_STACK)
+        return stack != NULL && dns_names_find_in_stack(d, stack, name, rec);
+    return dns_names_find(d, name, rec) &&
+           (stack == NULL || !dns_names_is_of_sibling(d, stack, name));
 }
 
-/* @name may end with the network's name. @stack: NULL for the names of all containers. */
-static bool find_in(const struct dns_names *d, const char *stack, const char *name,
-                    struct dns_record *rec)
+/* @name may end with the network's name. */
+static bool find_in(const struct dns_names *d, const char *stack, enum scope scope,
+                    const char *name, struct dns_record *rec)
 {
     const char *network = dns_names_network(d);
     size_t n = strlen(name), k = strlen(network);
     char head[DNS_NAME_MAX + 1];
 
-    if (find_exact(d, stack, name, rec))
+    if (find_exact(d, stack, scope, name, rec))
         return true;
     if (k == 0 || n < k + 2 || name[n - k - 1] != '.' || strcmp(name + n - k, network) != 0)
         return false;
     memcpy(head, name, n - k - 1);
     head[n - k - 1] = 0;
-    return find_exact(d, stack, head, rec);
+    return find_exact(d, stack, scope, head, rec);
 }
 
 static const char *resolve_link_alias(const struct dns_asker *a, const char *name)
@@ -311,11 +316,11 @@ static const char *resolve_link_alias(const struct dns_asker *a, const char *nam
     return name;
 }
 
-static const struct dns_names *find_on_networks(const struct dns_asker *a, const char *stack,
+static const struct dns_names *find_on_networks(const struct dns_asker *a, enum scope scope,
                                                 const char *name, struct dns_record *rec)
 {
     for (size_t i = 0; i < a->n_networks; i++) {
-        if (a->networks[i] != NULL && find_in(a->networks[i], stack, name, rec))
+        if (a->networks[i] != NULL && find_in(a->networks[i], a->stack, scope, name, rec))
             return a->networks[i];
     }
     return NULL;
@@ -327,10 +332,10 @@ static const struct dns_names *find(const struct dns_asker *a, const char *asked
                                     struct dns_record *rec)
 {
     const char *name = resolve_link_alias(a, asked);
-    const struct dns_names *d = a->stack != NULL ? find_on_networks(a, a->stack, name, rec) : NULL;
+    const struct dns_names *d = find_on_networks(a, SCOPE_OWN_STACK, name, rec);
 
     if (d == NULL)
-        d = find_on_networks(a, NULL, name, rec);
+        d = find_on_networks(a, SCOPE_ALL, name, rec);
     if (d != NULL && a->container_name != NULL)
         dns_names_prefer_self(d, a->container_name, rec);
     return d;

@@ -24,6 +24,7 @@ enum kind { KIND_VIP, KIND_TASK, KIND_FALLBACK, KIND_HOSTNAME, KIND_STARTING, KI
 struct name {
     size_t refs[KINDS]; /* contributions, with or without an address */
     struct addr_set addrs[KINDS];
+    bool is_full; /* behind the prefix of a stack: it is the name of a service, and no alias */
     char text[];
 };
 
@@ -39,6 +40,7 @@ struct service {
     Swarm__V1__NetworkService *m; /* NULL: only its endpoints are known */
     struct owner owner;
     struct sw_list endpoints;
+    struct sw_list of_projects;
 };
 
 struct endpoint {
@@ -57,8 +59,9 @@ struct dns_names {
     struct sw_map by_name;  /* struct name */
     struct sw_map by_addr;  /* the latest struct owner, borrowed */
     struct sw_map services; /* key -> struct service, which owns its endpoints */
-    struct sw_map endpoints; /* task_id -> struct endpoint, borrowed */
-    struct sw_map waiting;   /* container_name -> struct endpoint with awaits_ports, borrowed */
+    struct sw_map endpoints;    /* task_id -> struct endpoint, borrowed */
+    struct sw_map waiting;      /* container_name -> struct endpoint with awaits_ports, borrowed */
+    struct sw_list in_projects; /* struct service, if it names the project of its stack */
     char network[];
 };
 
@@ -162,6 +165,14 @@ static bool stack_prefixes(const char *stack, struct prefixes *out)
     return true;
 }
 
+/* Return: @n, which may be NULL. */
+static struct name *mark_full(struct name *n, bool is_full)
+{
+    if (n != NULL)
+        n->is_full = is_full;
+    return n;
+}
+
 /* Return: the entry of the service's name, like contribute(). */
 static struct name *contribute_service_names(struct dns_names *d, bool add,
                                              const Swarm__V1__NetworkService *m,
@@ -173,8 +184,8 @@ static struct name *contribute_service_names(struct dns_names *d, bool add,
         contribute(d, add, p->plain, m->aliases[i], kind, m->vip);
         contribute(d, add, p->tasks, m->aliases[i], KIND_TASK, 0);
     }
-    contribute(d, add, p->tasks, m->name, KIND_TASK, 0);
-    return contribute(d, add, p->plain, m->name, kind, m->vip);
+    (void)mark_full(contribute(d, add, p->tasks, m->name, KIND_TASK, 0), add);
+    return mark_full(contribute(d, add, p->plain, m->name, kind, m->vip), add);
 }
 
 /* The names of a service exist even if it has no tasks. */
@@ -276,6 +287,10 @@ static void contribute_all_of(struct dns_names *d, bool add, struct service *s)
 {
     if (s->m == NULL)
         return;
+    if (s->m->project[0] != '\0' && add)
+        sw_list_push_back(&d->in_projects, &s->of_projects);
+    else if (s->m->project[0] != '\0')
+        sw_list_del(&s->of_projects);
     contribute_service(d, add, s);
     sw_list_each(l, &s->endpoints)
     {
@@ -380,6 +395,7 @@ struct dns_names *dns_names_empty(const Swarm__V1__NetworkTable *t)
     d->local = t->local != NULL;
     d->no_ip4 = t->local != NULL && t->local->ipv4_disabled;
     d->ingress = t->ingress;
+    sw_list_init(&d->in_projects);
     return d;
 }
 
@@ -428,15 +444,51 @@ bool dns_names_find(const struct dns_names *d, const char *name, struct dns_reco
     return true;
 }
 
-bool dns_names_find_in_stack(const struct dns_names *d, const char *stack, const char *name,
-                             struct dns_record *out)
+static const struct name *name_in_stack(const struct dns_names *d, const char *stack,
+                                        const char *name)
 {
     char full[DNS_NAME_MAX + 1];
 
     if ((size_t)snprintf(full, sizeof(full), "%s %s", stack, name) >= sizeof(full))
-        return false;
+        return NULL;
     lower(full);
-    return dns_names_find(d, full, out);
+    return sw_strmap_get(&d->by_name, full);
+}
+
+bool dns_names_find_in_stack(const struct dns_names *d, const char *stack, const char *name,
+                             struct dns_record *out)
+{
+    const struct name *n = name_in_stack(d, stack, name);
+
+    return n != NULL && dns_names_find(d, n->text, out);
+}
+
+static bool is_short_name_in(const struct dns_names *d, const char *stack, const char *name)
+{
+    const struct name *n = name_in_stack(d, stack, name);
+
+    return n != NULL && !n->is_full;
+}
+
+bool dns_names_is_of_sibling(const struct dns_names *d, const char *stack, const char *name)
+{
+    const struct sw_list *all = &d->in_projects;
+    const char *project = stack;
+
+    for (struct sw_list *l = all->next; l != all; l = l->next) {
+        const Swarm__V1__NetworkService *m = sw_list_entry(l, struct service, of_projects)->m;
+
+        if (strcmp(m->stack, stack) == 0)
+            project = m->project;
+    }
+    for (struct sw_list *l = all->next; l != all; l = l->next) {
+        const Swarm__V1__NetworkService *m = sw_list_entry(l, struct service, of_projects)->m;
+
+        if (strcmp(m->project, project) == 0 && strcmp(m->stack, stack) != 0 &&
+            is_short_name_in(d, m->stack, name))
+            return true;
+    }
+    return strcmp(project, stack) != 0 && is_short_name_in(d, project, name);
 }
 
 void dns_names_prefer_self(const struct dns_names *d, const char *container_name,

@@ -50,6 +50,9 @@ bool dns_names_find(const struct dns_names *d, const char *name, struct dns_reco
  * tasks count. */
 bool dns_names_find_in_stack(const struct dns_names *d, const char *stack, const char *name,
                              struct dns_record *out);
+/** dns_names_is_of_sibling() - true if @name is an alias or a hostname in another stack of the project of @stack. The time is
+ * proportional to the services whose stack is not the first of its project. */
+bool dns_names_is_of_sibling(const struct dns_names *d, const char *stack, const char *name);
 /** dns_names_prefer_self() - replace the VIP in @rec with the address of the container that asks, if that awaits its
  * ports and no task of its service serves. A broker may connect to its own name before it opens them all. */
 void dns_names_prefer_self(const struct dns_names *d, const char *container_name,

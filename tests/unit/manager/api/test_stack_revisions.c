@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "manager/api/stack/project.h"
 #include "manager/api/stack/removed.h"
 #include "manager/api/stack/request.h"
 #include "manager/api/stack/steps.h"
@@ -796,6 +797,42 @@ static bool stays_after_collection(void)
     return resource_find(m.view, RESOURCE_STACK_REMOVED, "s") != NULL;
 }
 
+static void stacks_are_of_one_project_by_their_repository_or_else_their_directory(void **)
+{
+#define GIT(root, remotes, path)                                                                   \
+    "{\"Project\":{\"Roots\":[\"" root "\"],\"Remotes\":[" remotes "],\"Paths\":[\"" path "\"]}}"
+#define SHOP "\"shop00000000@host\""
+    static const struct {
+        const char *inputs[2];
+        bool same_folder, expected;
+    } cases[] = {
+        { { "", "" }, true, true },
+        { { "", "{}" }, false, false },
+        { { GIT("a", SHOP, ""), "" }, true, true },
+        { { GIT("a", SHOP, ""), GIT("shallow", SHOP, "") }, false, true },
+        { { GIT("a", SHOP, ""), GIT("a", "", "") }, false, true },
+        { { GIT("a", SHOP, ""), GIT("a", "\"shop00000000@mirror\"", "") }, false, true },
+        { { GIT("a", SHOP, ""), GIT("a", "\"blog00000000@host\"", "") }, true, false },
+        { { GIT("a", SHOP, "app/"), GIT("a", SHOP, "infra/") }, false, false },
+        { { GIT("a", "", ""), GIT("b", "", "") }, true, false },
+    };
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        Swarm__V1__Stack *s[2];
+
+        for (int k = 0; k < 2; k++) {
+            s[k] = pb_new(&swarm__v1__stack__descriptor);
+            pb_set_string(&s[k]->inputs, cases[i].inputs[k]);
+            pb_add(&s[k]->n_folders, &s[k]->folders,
+                   sw_strdup(k == 0 || cases[i].same_folder ? "one" : "two"));
+        }
+        if (stack_project_is_same(s[0], s[1]) != cases[i].expected)
+            fail_msg("case %zu", i);
+        pb_free(s[0]);
+        pb_free(s[1]);
+    }
+}
+
 static void inputs_last_as_long_as_the_data(void **)
 {
     deploy_commit("aa", NULL);
@@ -851,6 +888,7 @@ int main(void)
         TEST(revision_without_its_image_is_refused_unless_a_registry_has_it),
         TEST(commit_that_changes_nothing_becomes_the_running_one),
         TEST(inputs_last_as_long_as_the_data),
+        TEST(stacks_are_of_one_project_by_their_repository_or_else_their_directory),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -453,6 +453,44 @@ static void names_of_the_askers_stack_take_precedence_on_all_networks(void **sta
     assert_int_equal(ask(f, "red db", LDNS_RR_TYPE_A), DNS_FORWARD);
 }
 
+static void short_name_never_leads_to_another_stack_of_the_project(void **state)
+{
+    struct fixture *f = *state;
+    struct test_net *shared = &f->net[0];
+    static const char *const hidden[][2] = {
+        { "stage", "db" },      { "stage", "db.shared" }, { "stage", "tasks.db" },
+        { "stage", "primary" }, { "shop", "mail" },       { "trial", "mail" },
+        { "trial", "db" },
+    };
+
+    net_begin(shared, "shared", 0x0a5a0000);
+    net_service(shared, 1, "shop_db", 0x0a5a0002, "db");
+    net_service(shared, 2, "stage_mail", 0x0a5a0003, "mail");
+    net_service(shared, 3, "trial_web", 0x0a5a0004, "web");
+    net_service(shared, 4, "infra_proxy", 0x0a5a0005, "proxy");
+    shared->s[0].stack = shared->s[1].project = shared->s[2].project = (char[]){ "shop" };
+    shared->s[1].stack = (char[]){ "stage" };
+    shared->s[2].stack = (char[]){ "trial" };
+    shared->s[3].stack = (char[]){ "infra" };
+    net_endpoint(shared, 1, "shop_db.1.a", 0x0a5a000b, 1, "db");
+    shared->e[0].hostname = (char[]){ "primary" };
+    dns_names_free(f->names[0]);
+    assert_int_equal(dns_names_new(&f->names[0], &shared->t, &f->err), 0);
+    f->asker.n_networks = 1;
+    for (size_t i = 0; i < sizeof(hidden) / sizeof(*hidden); i++) {
+        f->asker.stack = hidden[i][0];
+        if (ask(f, hidden[i][1], LDNS_RR_TYPE_A) != DNS_FORWARD)
+            fail_msg("%s in %s", hidden[i][1], hidden[i][0]);
+    }
+    assert_string_equal(ask_as(f, "stage", "mail"), "5 A 10.90.0.3");
+    assert_string_equal(ask_as(f, "stage", "shop_db"), "5 A 10.90.0.2");
+    assert_string_equal(ask_as(f, "stage", "tasks.shop_db"), "5 A 10.90.0.11");
+    assert_string_equal(ask_as(f, "shop", "stage_mail"), "5 A 10.90.0.3");
+    assert_string_equal(ask_as(f, "stage", "proxy"), "5 A 10.90.0.5");
+    assert_string_equal(ask_as(f, "infra", "db"), "5 A 10.90.0.2");
+    assert_string_equal(ask_as(f, "infra", "mail"), "5 A 10.90.0.3");
+}
+
 int main(void)
 {
 #define TEST(t) cmocka_unit_test_setup_teardown(t, setup, teardown)
@@ -466,6 +504,7 @@ int main(void)
         TEST(names_that_are_too_long_for_the_wire_are_left_out),
         TEST(a_container_sees_its_own_networks_only),
         TEST(names_of_the_askers_stack_take_precedence_on_all_networks),
+        TEST(short_name_never_leads_to_another_stack_of_the_project),
         TEST(the_order_of_addresses_changes_with_the_random_number),
         TEST(answers_are_cut_to_what_the_client_takes),
         TEST(edns_is_answered_with_edns_and_never_unasked),
