@@ -121,13 +121,16 @@ static int submit_and_watch(const struct deploy_request *r, const struct deploy_
                             struct sw_err *err)
 {
     json_auto_t *survival = nullptr;
+    SW_CLEANUP(sw_free_ptr) char *ties = nullptr;
+    struct deploy_request request = *r;
     int result;
 
     if (!r->plan->cluster->uses_leader)
         return submit_each_object(r->plan, r->images, err);
     if (r->plan->command->mode->is_project)
         survival = survival_read(r->plan->cluster);
-    result = submit_to_leader(r, preview, origin, out, err);
+    request.ties = ties = survival_note_ties(r->plan->cluster, survival);
+    result = submit_to_leader(&request, preview, origin, out, err);
     return result != 0 ? result : watch(r->plan->cluster, out, survival);
 }
 
@@ -214,7 +217,7 @@ static int run_project(const struct deploy_source *source, struct deploy_cluster
     print_plan(&plan);
 
     check_inputs(source, &choices, &contexts);
-    request = (struct deploy_request){ &plan, &images, &files, &imports, sizes };
+    request = (struct deploy_request){ &plan, &images, &files, &imports, sizes, nullptr };
     result = stop_if_refused(c, check_project(&request, &imports, &preview, err));
     if (result != 0)
         return result;
@@ -299,8 +302,9 @@ static int run_stack_file(const struct deploy_source *source, struct sw_err *err
     SW_CLEANUP(plan_fini) struct deploy_plan plan = { 0 };
     SW_CLEANUP(preview_fini) struct deploy_preview preview = { 0 };
     SW_CLEANUP(submitted_fini) struct deploy_submitted submitted = { 0 };
-    const struct deploy_request request = { &plan, &images, &(struct deploy_files){ 0 },
-                                            &(struct deploy_imports){ 0 }, nullptr };
+    const struct deploy_request request = {
+        &plan, &images, &(struct deploy_files){ 0 }, &(struct deploy_imports){ 0 }, nullptr, nullptr
+    };
     int result;
 
     images_init(&images, source, &cluster);

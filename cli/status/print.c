@@ -10,6 +10,7 @@
 #include "cli/status/status.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/rules/service/volume.h"
 #include "common/rules/task_status.h"
 
 #define LINE_COLUMNS   100u
@@ -20,6 +21,7 @@
 #define PROBLEMS_SHOWN 8u
 #define PENDING_SHOWN  2u
 #define NAMES_SHOWN    5u /* on one line */
+#define TIES_SHOWN     2u
 #define TEXT_LINES     2u
 #define RESULT_LINES   2u /* with the empty line before it */
 
@@ -585,6 +587,21 @@ const char *status_survival(struct sw_buf *out, const json_t *stack, int64_t now
     return js_str(cause, "Command");
 }
 
+void status_ties(struct sw_buf *out, const json_t *ties, size_t most)
+{
+    const size_t n = json_array_size(ties);
+
+    for (size_t i = 0; i < SW_MIN(n, most); i++) {
+        const json_t *tie = json_array_get(ties, i);
+
+        sw_buf_printf(out, "%s" SW_LABEL_MOUNT "%s=disposable for %s",
+                      i == 0 ? "If a path is only a cache, a service label frees it: " : ", ",
+                      js_str(tie, "Path"), js_str(tie, "Service"));
+    }
+    if (n > most)
+        sw_buf_printf(out, ", and %zu more in \"swarm status --all\"", n - most);
+}
+
 static void print_command(const struct page *p, const char *command)
 {
     if (*command == '\0')
@@ -617,6 +634,9 @@ static void print_survival(const struct page *p, const json_t *stacks)
             print_text(p, "", text_of(cause), 1);
             print_command(p, js_str(cause, "Command"));
         }
+        sw_buf_clear(&text);
+        status_ties(&text, js_get(stack, "Ties"), p->all ? SIZE_MAX : TIES_SHOWN);
+        print_text(p, "", sw_buf_str(&text), SIZE_MAX);
     }
     print_more(p, n - most);
 }
@@ -657,11 +677,20 @@ static bool has_recovered(const struct page *p, const json_t *problem)
            js_bool(p->report, "Current");
 }
 
-/* Only a warning is cut after @lines, and not if it is a wait for a volume: the end of a detail often says what to do. */
+static bool waits_for_volume(const json_t *problem)
+{
+    return sw_reason_info(sw_reason_parse(js_str(problem, "Reason")))->is_for_volume;
+}
+
+/* An error and a wait for a volume are not cut, because the end of a detail often says what to do. */
+static size_t lines_for(const json_t *problem, size_t lines)
+{
+    return is_warning(problem) && !waits_for_volume(problem) ? lines : SIZE_MAX;
+}
+
 static void print_cause(const struct page *p, const json_t *problem, size_t lines)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    const enum sw_task_reason reason = sw_reason_parse(js_str(problem, "Reason"));
     int64_t since_ns = time_ns(problem, "Since");
 
     sw_buf_puts(&text, js_str(problem, js_get(problem, "Summary") != NULL ? "Summary" : "Kind"));
@@ -671,13 +700,12 @@ static void print_cause(const struct page *p, const json_t *problem, size_t line
         sw_buf_puts(&text, ", but is running again");
     if (!js_is(problem, "Detail", ""))
         sw_buf_printf(&text, ": %s", js_str(problem, "Detail"));
-    print_text(p, is_warning(problem) ? "WARNING" : "ERROR", sw_buf_str(&text),
-               is_warning(problem) && !sw_reason_info(reason)->is_for_volume ? lines : SIZE_MAX);
+    print_text(p, is_warning(problem) ? "WARNING" : "ERROR", sw_buf_str(&text), lines);
 }
 
 static void print_problem(const struct page *p, const json_t *problem)
 {
-    print_cause(p, problem, TEXT_LINES + 1);
+    print_cause(p, problem, lines_for(problem, TEXT_LINES + 1));
     print_text(p, "", js_str(problem, "Remedy"), is_warning(problem) ? TEXT_LINES + 1 : SIZE_MAX);
     print_command(p, js_str(problem, "Command"));
 }
@@ -691,12 +719,61 @@ static size_t count_lines(const struct sw_buf *text)
     return n;
 }
 
+/* Return: the warning about the replicas that wait, if @problem is the outage of their service; otherwise NULL. */
+static const json_t *wait_behind(const json_t *all, const json_t *problem)
+{
+    const json_t *other;
+    size_t i;
+
+    json_array_foreach(all, i, other)
+    {
+        if (js_is(problem, "Kind", "service-down") && js_is(other, "Kind", "replicas-waiting") &&
+            js_is(other, "ID", js_str(problem, "ID")) && waits_for_volume(other) &&
+            strstr(js_str(problem, "Detail"), js_str(other, "Detail")) != NULL)
+            return other;
+    }
+    return NULL;
+}
+
+/* Return: the problems, without the warnings that only repeat an outage; release with json_decref(). */
+static json_t *select_problems(const struct page *p)
+{
+    json_t *all = js_get(p->report, "Problems"), *problem;
+    json_t *list = json_array();
+    size_t i;
+
+    json_array_foreach(all, i, problem)
+    {
+        bool repeats = false;
+
+        for (size_t k = 0; !p->all && !repeats && k < SW_MIN(i, (size_t)PROBLEMS_SHOWN); k++)
+            repeats = js_is(problem, "Kind", "replicas-waiting") &&
+                      wait_behind(all, json_array_get(all, k)) == problem;
+        if (!repeats)
+            json_array_append(list, problem);
+    }
+    return list;
+}
+
+/* The services of a node that is down all get the same advice, so that is shown once. */
+static size_t lines_without_remedy(const struct page *p, const json_t *list, size_t i)
+{
+    const json_t *all = js_get(p->report, "Problems");
+    const json_t *wait = wait_behind(all, json_array_get(list, i));
+
+    for (size_t k = 0; wait != NULL && k < i; k++) {
+        if (js_is(wait_behind(all, json_array_get(list, k)), "Reason", js_str(wait, "Reason")))
+            return TEXT_LINES;
+    }
+    return lines_for(json_array_get(list, i), 1);
+}
+
 /* Shows as many problems with their remedies as fit on @room lines, but at least the first. The others
  * have only their cause. Return: true if one is shown without its remedy. */
 static bool print_problems(const struct page *p, size_t room)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    const json_t *list = js_get(p->report, "Problems");
+    json_auto_t *list = select_problems(p);
     size_t n = shown(p, json_array_size(list), PROBLEMS_SHOWN);
     struct page draft = *p;
     size_t in_full = n;
@@ -707,7 +784,7 @@ static bool print_problems(const struct page *p, size_t room)
         for (size_t i = 0; i < in_full; i++)
             print_problem(&draft, json_array_get(list, i));
         for (size_t i = in_full; i < n; i++)
-            print_cause(&draft, json_array_get(list, i), 1);
+            print_cause(&draft, json_array_get(list, i), lines_without_remedy(p, list, i));
         print_more(&draft, json_array_size(list) - n);
         if (p->all || in_full <= 1 || count_lines(&text) <= room)
             break;

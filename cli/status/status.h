@@ -33,6 +33,9 @@ enum status_result status_result(const json_t *report);
  * @lines: the height of the screen; remedies are left out, from the last problem on, until @out fits
  * @now_ns: the time for ages, if the report has none of its own */
 void status_print(struct sw_buf *out, const json_t *report, bool all, size_t lines, int64_t now_ns);
+/** status_ties() - append a sentence without its period that names the labels for the first @most of @ties, the member "Ties"
+ * of an element of Stacks.Survival; nothing if it is empty. It is not escaped. */
+void status_ties(struct sw_buf *out, const json_t *ties, size_t most);
 /** status_survival() - append a sentence without its period about @stack, an element of Stacks.Survival. It is not
  * escaped. @now_ns: the manager's time. Return: the command for its first cause, borrowed; "" if there is none. */
 const char *status_survival(struct sw_buf *out, const json_t *stack, int64_t now_ns);

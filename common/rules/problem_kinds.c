@@ -42,9 +42,9 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .predicate = "is down",
       .meaning = "The node does not answer, and its tasks are replaced elsewhere if they can be. "
                  "Pending for 30 minutes if it is drained and has no task that should run.",
-      .remedy = "Start the machine and check its network. If it is gone for good, restore its "
-                "volumes with \"swarm volume restore --lost-node NAME\", and remove it with "
-                "\"swarm node rm\", after \"swarm node demote\" if it is a manager.",
+      .remedy = "Start the machine and check its network. A service that waits for data on it says "
+                "how to continue. If it is gone for good, remove it with \"swarm node rm\", after "
+                "\"swarm node demote\" if it is a manager.",
       .command = "swarm doctor" },
     { .name = "node-impaired",
       .code = "impaired",

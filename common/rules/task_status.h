@@ -15,6 +15,7 @@
 /* Parts of errors that several modules write. Programs decide by TaskStatus.reason, never by these. */
 #define SW_TASK_WAIT_STOPPING       " is still stopping"
 #define SW_TASK_WAIT_MOVE           "moving volume "
+#define SW_TASK_LAST_RESORT         "as a last resort"
 #define SW_TASK_WAIT_REPLICA        "waiting for replicated volume "
 #define SW_TASK_REPLICA_PLANNED     "it is being "
 #define SW_TASK_REPLICA_CREATING    SW_TASK_REPLICA_PLANNED "created"

@@ -111,7 +111,7 @@ static void advise_on_loss(const struct view *v, const struct volume_wait *w, st
                              : "; bring that node back if you can");
     if (home != NULL)
         advise_restore(v, w, out);
-    advise_use(v, w, "as a last resort, to start without the data, run", "--empty ", out);
+    advise_use(v, w, SW_TASK_LAST_RESORT ", to start without the data, run", "--empty ", out);
 }
 
 static void explain_home(const struct view *v, const struct volume_wait *w, const char *detail,

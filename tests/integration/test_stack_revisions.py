@@ -83,10 +83,11 @@ def test_deploy_prints_only_changes_and_the_result(lab, tmp_path):
         assert lines[0] == "Stack terse, from compose.yaml"
         return lines[1:]
 
-    *first, survival = release(1)
+    *first, label, survival = release(1)
     assert sorted(first) == [
         "Stack terse runs revision 1.", "create  network terse_default", "create  secret terse_key",
         "create  service terse_db", "create  service terse_migrate", "create  service terse_web"]
+    assert label.endswith("=disposable for terse_db.")
     assert survival.startswith("Stack terse does not survive the loss of one machine")
     assert "terse does not survive" in swarm(lab, "status", check=False).stdout
     assert release(1) == ["No changes.", "Stack terse runs revision 1."]

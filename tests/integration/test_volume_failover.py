@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """A mount without data does not tie a task to its node: the task fails over without any command or label."""
 import json
+import os
 import pathlib
+import signal
 import time
 
 import pytest
@@ -10,7 +12,7 @@ from helpers.cli import swarm
 from helpers.lab import wait_for
 from helpers.node_folders import lab_with_folders
 from helpers.project_folder import commit
-from helpers.task_files import QUICK, wait_content
+from helpers.task_files import QUICK, inside, wait_content
 
 IMAGE = "FROM busybox:1\nRUN mkdir /data && echo sample >/data/sample\nVOLUME /data /var/log/app\n"
 DISPOSABLE = "--label", "swarm.mount./data=disposable"
@@ -143,3 +145,33 @@ def test_sites_with_bytecode_and_logs_answer_again_within_ten_seconds(lab, tmp_p
     for volume, path in ("nginx.logs", "files/access.log"), ("both.", "files/logs/access.log"):
         [found] = [v for v in lab.api("GET", "/volumes", node=2)["Volumes"] if v["Name"].startswith(volume)]
         assert pathlib.Path(found["Mountpoint"], path).read_text() == "GET\n"
+
+
+def test_cache_is_named_once_and_a_write_at_the_failure_is_reported_later(lab, tmp_path):
+    def deploy():
+        return swarm(lab, "deploy", cwd=tmp_path / "shop").stdout
+
+    def status():
+        return " ".join(swarm(lab, "status", check=False).stdout.split())
+
+    service = {"image": "busybox:1", "command": command("true"), "stop_grace_period": "0s", "volumes": ["/data"]}
+    commit(tmp_path / "shop", {"compose.yaml": json.dumps({"services": {"cache": service, "late": service}})})
+    label = "swarm.mount./data=disposable for shop_cache"
+    swarm(lab, "node", "update", "--availability", "pause", "node1")
+    assert label not in deploy()
+    cache, late = (pathlib.Path(inside(lab.running(name)[0], "/data/dump")) for name in ("shop_cache", "shop_late"))
+    cache.write_text("dump")
+    wait_for("the label in the status", lambda: label in status())
+    assert label in deploy()
+    assert label not in deploy()
+
+    swarm(lab, "node", "update", "--availability", "active", "node1")
+    os.kill(lab.pid("swarmd", 2), signal.SIGSTOP)  # so that the write is not reported
+    late.write_text("rows")
+    lab.run("kill", 2, "all")
+    wait_for("the empty start", lambda: nodes_of(lab, "shop_late") == [1])
+    said = wait_for("the advice", lambda: "=disposable shop_cache" in (text := status()) and text)
+    assert said.index("=disposable shop_cache") < said.index("--empty") and "restore" not in said
+    assert said.count("--empty") == 1
+    lab.run("start", 2)
+    wait_for("the late write", lambda: "swarm volume use node2/shop_late.data.1" in status(), 60)

@@ -281,6 +281,6 @@ int replicate_watch(const struct deploy_cluster *cluster, const struct stack_wat
     if (js_get(result, "Survival") != NULL &&
         (r != 0 ||
          (o->shows_survival && survival_is_news(o->former_survival, js_get(result, "Survival")))))
-        survival_print(result);
+        survival_print(o->former_survival, result);
     return r;
 }

@@ -100,6 +100,10 @@ int request_make(const struct deploy_request *r, bool is_dry, struct request_bod
                           p->command->mode->prunes || args_bool(p->command->args, "prune"),
                           "Project", p->command->mode->is_project, "Patience",
                           (json_int_t)stack_patience_ns(p->command->args), "Inputs", p->inputs);
+    if (r->ties != nullptr && p->inputs != nullptr) {
+        js_set(out->json, "Inputs", json_copy(p->inputs));
+        js_set_str(out->json, "Inputs.Ties", r->ties);
+    }
     if (args_set(p->command->args, "data-from"))
         js_set_str(out->json, "DataFrom", args_str(p->command->args, "data-from"));
     json_array_foreach(p->services, i, each)

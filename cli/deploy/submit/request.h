@@ -16,6 +16,7 @@ struct deploy_request { /* all borrowed */
     const struct deploy_files *files;
     const struct deploy_imports *imports;
     const json_t *volume_sizes; /* of replicate_measure(); or NULL */
+    const char *ties;           /* of survival_note_ties(); or NULL */
 };
 
 struct request_body {

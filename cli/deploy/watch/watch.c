@@ -446,7 +446,7 @@ static int conclude(struct watching *w)
     print_success(w);
     if (js_get(w->last, "Survival") != NULL &&
         survival_is_news(o->former_survival, js_get(w->last, "Survival")))
-        survival_print(w->last);
+        survival_print(o->former_survival, w->last);
     return 0;
 }
 

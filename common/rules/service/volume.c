@@ -144,6 +144,13 @@ bool sw_unnamed_mount_is_data(const struct sw_labels *l, const char *target)
                                       : choice != SW_MOUNT_DISPOSABLE;
 }
 
+bool sw_mount_is_declared_data(const struct sw_labels *l, const char *target)
+{
+    const int64_t choice = mount_choice(l, target);
+
+    return choice == SW_MOUNT_DATA || choice == SW_MOUNT_SHARED || choice == MOUNT_BACKUP;
+}
+
 bool sw_mount_follows_image(const struct sw_labels *l, const char *target)
 {
     return mount_choice(l, target) == MOUNT_IMAGE;

@@ -42,6 +42,8 @@ bool sw_mount_is_data(const struct sw_labels *l, const char *target);
 /** sw_unnamed_mount_is_data() - likewise for a path of the host, a mount without a source or an image's VOLUME. Without a
  * label, these are not data at any temporary path, such as /tmp. */
 bool sw_unnamed_mount_is_data(const struct sw_labels *l, const char *target);
+/** sw_mount_is_declared_data() - true if the label for @target is data, shared or backup. */
+bool sw_mount_is_declared_data(const struct sw_labels *l, const char *target);
 /** sw_mount_follows_image() - true if @l has swarm.mount.PATH=image for @target. If the image has files there, each task
  * gets them anew. For sw_mount_use(), that value means data. */
 bool sw_mount_follows_image(const struct sw_labels *l, const char *target);

@@ -12,6 +12,7 @@
 #include "manager/service/scheduler/inspect.h"
 #include "manager/service/scheduler/policy/move_plan.h"
 #include "manager/service/scheduler/spare_capacity.h"
+#include "manager/status/problems/disposable.h"
 #include "manager/status/problems/verdict/unconfirmed.h"
 #include "manager/status/why/text.h"
 #include "manager/view/each.h"
@@ -47,6 +48,7 @@ struct check { /* of one service */
     json_t *causes; /* of its stack: text -> cause */
     json_t *saved;  /* likewise: each volume or folder with data -> the time of its backup, or 0 */
     json_t *unwritten; /* likewise: the set of those that are data once a task writes to them */
+    json_t *ties;      /* likewise: "SERVICE PATH" -> an element of "Ties" */
     size_t *work;
 };
 
@@ -152,6 +154,22 @@ static void add_local_cause(const struct check *c, const char *name, unsigned fl
                   : sw_asprintf("swarm volume convert %s replicated", name));
 }
 
+static void add_ties(const struct check *c, const char *name, unsigned flags, uint64_t slot)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs paths = { 0 };
+
+    disposable_paths(c->a->view, c->service, slot, name, &paths);
+    *c->work += WORK_TASK;
+    for (size_t i = 0; i < paths.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *key = sw_asprintf("%s %s", c->name, paths.v[i]);
+
+        (void)json_object_set_new_nocheck(c->ties, key,
+                                          json_pack("{s:o,s:o,s:b}", "Service", why_text(c->name),
+                                                    "Path", why_text(paths.v[i]), "Named",
+                                                    (flags & LOCAL_ORDINARY) != 0));
+    }
+}
+
 static void add_unknown_volume(const struct check *c, const char *name)
 {
     add_cause(c, "unknown",
@@ -223,6 +241,8 @@ static void check_local(const struct check *c, const char *name, unsigned flags,
                                   : (flags & LOCAL_ORDINARY) != 0;
     if (has_data) {
         add_local_cause(c, name, flags, home != NULL ? home->hostname : view_node_name(node));
+        if (home != NULL)
+            add_ties(c, name, flags, slot);
         note_backup(c, name,
                     node != NULL ? saved_ns(c, node->o->key, name)
                                  : volume_last_backup_ns(v, name, home));
@@ -411,7 +431,7 @@ void survival_add(struct survival *s, const struct api *a, const struct view_ser
     stack = member_of(s->stacks, name);
     check_service(&(struct check){ s, a, service, service->s->spec->annotations->name,
                                    member_of(stack, "Causes"), member_of(stack, "Saved"),
-                                   member_of(stack, "Unwritten"), work });
+                                   member_of(stack, "Unwritten"), member_of(stack, "Ties"), work });
 }
 
 /* ---- the result ------------------------------------------------------------------------------ */
@@ -430,6 +450,22 @@ static json_t *quorum_cause(const struct api *a)
                       sw_strdup(n_managers >= 3 ? "swarm node ls"
                                 : n_nodes >= 3  ? "swarm node promote NODE..."
                                                 : "swarm node add --manager USER@HOST"));
+}
+
+/* A named volume is the least likely to be a cache, so those come last. */
+static json_t *ties_json(json_t *found)
+{
+    json_t *list = json_array(), *tie;
+    const char *key;
+
+    for (int named = 0; named <= 1; named++) {
+        json_object_foreach(found, key, tie)
+        {
+            if (json_is_true(json_object_get(tie, "Named")) == named)
+                (void)json_array_append(list, tie);
+        }
+    }
+    return list;
 }
 
 static json_t *stack_json(const char *name, json_t *found, json_t *quorum)
@@ -459,6 +495,7 @@ static json_t *stack_json(const char *name, json_t *found, json_t *quorum)
     o = json_pack("{s:o,s:b,s:o,s:o,s:i}", "Name", why_text(name), "Survives",
                   json_array_size(causes) == 0, "Causes", causes, "Unwritten", unwritten, "Unsaved",
                   n_unsaved);
+    (void)json_object_set_new(o, "Ties", ties_json(json_object_get(found, "Ties")));
     if (oldest_ns != INT64_MAX)
         api_set_time(o, "SavedAt", (uint64_t)oldest_ns);
     return o;

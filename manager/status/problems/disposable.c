@@ -8,6 +8,7 @@
 #include "common/base/strs.h"
 #include "common/rules/label.h"
 #include "common/rules/service/volume.h"
+#include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/record.h"
 
@@ -47,6 +48,23 @@ static bool is_tied(const struct view *v, const struct view_service *s, uint64_t
     return home != NULL && home->has_data;
 }
 
+void disposable_paths(const struct view *v, const struct view_service *s, uint64_t slot,
+                      const char *name, struct sw_strs *out)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs targets = { 0 };
+    const struct sw_labels labels = service_labels(s->s->spec);
+
+    list_targets(v, s, &targets);
+    for (size_t i = 0; i < targets.n; i++) {
+        SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+
+        local_data_at(v, s, slot, targets.v[i], &data);
+        if (data.n > 0 && strcmp(data.names[0], name) == 0 && (data.flags[0] & LOCAL_WRITABLE) &&
+            !sw_mount_is_declared_data(&labels, targets.v[i]))
+            sw_strs_add(out, targets.v[i]);
+    }
+}
+
 void disposable_advise(const struct view *v, const struct view_service *s, uint64_t slot,
                        const char *name, struct sw_buf *out)
 {
@@ -82,12 +100,17 @@ void disposable_advise(const struct view *v, const struct view_service *s, uint6
 void disposable_advise_waiting(const struct view *v, const struct view_task *t, struct sw_buf *out)
 {
     const enum sw_task_reason reason = t != NULL ? status_reason(t->t) : SW_REASON_NONE;
-    const size_t before = out->len;
+    SW_CLEANUP(sw_free_ptr) char *text = sw_strdup(sw_buf_str(out));
+    const char *last = strstr(text, "; " SW_TASK_LAST_RESORT);
+    const size_t before = last != NULL ? (size_t)(last - text) : strlen(text);
 
+    sw_buf_clear(out);
+    sw_buf_add(out, text, before);
     if ((reason == SW_REASON_VOLUME_DOWN || reason == SW_REASON_VOLUME_MISSING ||
          reason == SW_REASON_VOLUME_NODE_REFUSES || reason == SW_REASON_VOLUME_SPLIT) &&
         t->service != NULL)
         disposable_advise(v, t->service, t->t->slot, NULL, out);
     if (out->len > before)
         sw_buf_puts(out, "; it then starts without those files");
+    sw_buf_puts(out, text + before);
 }

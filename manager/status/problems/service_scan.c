@@ -247,6 +247,7 @@ static void describe_outage(const struct service_scan *s, struct sw_buf *out)
                   redact_error(error, &scratch));
     if (error[0] == '\0' && t != NULL)
         waits_describe_stalled(t->t, out);
+    disposable_advise_waiting(s->view, t, out);
 }
 
 static void add_outage(struct service_scan *s, json_t *list, const struct view_service *v)

@@ -137,13 +137,16 @@ static void stack_that_does_not_survive_comes_first_with_its_cause_backup_and_co
                  "{'Name':'shop','SavedAt':'2026-03-02T09:00:00Z','Unsaved':1,'Causes':["
                  "{'Kind':'data','Text':'A\\u001b','Command':'swarm a'},"
                  "{'Kind':'data','Text':'B','Command':'swarm b'}]},"
-                 "{'Name':'wiki','Unsaved':2,'Causes':[{'Kind':'unknown','Text':'C'}]}]"));
+                 "{'Name':'wiki','Ties':[{'Service':'w','Path':'/"
+                 "c'}],'Unsaved':2,'Causes':[{'Kind':'unknown','Text':'C'}]}]"));
     expect(STATUS_HEALTHY,
            "Failover  shop does not survive the loss of one machine: A\\x1b, and 1 more cause; "
            "backed up 3 hours\n"
            "          ago, except for 1 volume\n"
            "          $ swarm a\n"
            "          wiki may not survive the loss of one machine: C; no backup recorded\n"
+           "          If a path is only a cache, a service label frees it: "
+           "swarm.mount./c=disposable for w\n"
            "          blog survives the loss of one machine, until a task writes to blog.files\n"
            "Routes");
     assert_non_null(
@@ -296,6 +299,29 @@ static void remedies_are_left_out_until_all_problems_fit_the_screen(void **state
     assert_non_null(strstr(run(STATUS_PROBLEMS, true), "R6\n"));
 }
 
+static void services_that_wait_for_one_node_get_their_advice_once(void **)
+{
+    SW_CLEANUP(sw_free_ptr) char *wait = sw_asprintf("waiting for volume %0300d; the advice", 0);
+    const char *said;
+
+    for (int i = 0; i < 8; i++) {
+        json_t *problem = parse(i < 4 ? "{'Kind':'service-down','Severity':'error'}"
+                                      : "{'Kind':'replicas-waiting','Severity':'warning',"
+                                        "'Reason':'volume-down'}");
+
+        js_set_str(problem, "ID", (char[]){ (char)('a' + i % 4), '\0' });
+        js_set_str(problem, "Detail", wait);
+        add(r.problems.body, "Problems", problem);
+    }
+    screen_lines = 24;
+    said = run(STATUS_PROBLEMS, false);
+    assert_null(strstr(said, "WARNING"));
+    assert_non_null(strstr(said, "advice"));
+    assert_null(strstr(strstr(said, "advice") + 1, "advice"));
+    assert_non_null(strstr(said, "8 problems. For all remedies"));
+    assert_non_null(strstr(run(STATUS_PROBLEMS, true), "WARNING"));
+}
+
 static void errors_are_not_cut_short(void **state)
 {
     (void)state;
@@ -383,6 +409,7 @@ int main(void)
         TEST(mounts_are_listed_and_only_those_with_data_count_as_unprotected),
         TEST(text_is_bounded_unless_all_is_asked_for),
         TEST(remedies_are_left_out_until_all_problems_fit_the_screen),
+        TEST(services_that_wait_for_one_node_get_their_advice_once),
         TEST(errors_are_not_cut_short),
         TEST(receivers_of_alerts_are_counted),
         TEST(outdated_or_partial_state_is_never_healthy),

@@ -714,6 +714,7 @@ static void local_data_holds_a_stack_also_while_its_service_has_no_task(void **s
     (void)add_mount(s, "new", "/new");
     (void)add_mount(s, "cache", "/cache");
     (void)add_mount(s, "/srv/unwritten", "/unwritten");
+    build_label(s, "swarm.mount./rows", "data");
     build_label(s, "swarm.mount./cache", "disposable");
     db = deploy(s);
     backup_node_add(saved, "rows")->saved_ns = MODEL_S(4000000060);
@@ -727,6 +728,10 @@ static void local_data_holds_a_stack_also_while_its_service_has_no_task(void **s
                       "volume new is only on n1: swarm volume convert new replicated\n");
         assert_string_equal(json_string_value(survival("SavedAt")), "2096-10-02T07:06:40Z");
         assert_int_equal(json_integer_value(survival("Unsaved")), 1);
+        assert_int_equal(json_array_size(survival("Ties")), 2);
+        assert_string_equal(
+            json_string_value(json_object_get(json_array_get(survival("Ties"), 1), "Path")),
+            "/new");
         assert_string_equal(json_string_value(json_array_get(survival("Unwritten"), 0)),
                             "a folder of the host");
         model_scale(&f.m, db, 0);

@@ -275,7 +275,8 @@ static void written_cache_waits_and_names_the_label_that_frees_it(void **state)
     expect_part(problem("waiting"), "it is on n0, which is down");
     expect_part(problem("waiting"), DISPOSABLE);
     expect_part(why(db), DISPOSABLE);
-    expect_part(problem("waiting"), "; it then starts without those files");
+    expect_part(problem("waiting"), "; it then starts without those files; as a last resort");
+    expect_part(problem("service-down"), DISPOSABLE);
     set_label(db, "swarm.mount./data", "disposable");
     assert_int_equal(runs_on(db, 1), 1);
     assert_string_equal(problem("waiting"), "");
