@@ -90,6 +90,8 @@ def test_drain_keeps_a_chain_together_and_moves_only_data(lab, tmp_path, stack, 
         swarm(lab, "node", "update", "--availability", "active", f"node{node}")
         swarm(lab, "stack", "rm", stack)
     wait_for("only data to remain", lambda: len(volumes_on(lab, 5 - node, stack)) == (stack == "dump"), every=0.3)
+    if stack == "dump":  # or the next project with ./data would be asked whether it continues this one
+        swarm(lab, "stack", "release", "dump", "dump.data")
 
 
 def test_mount_that_becomes_read_only_keeps_what_its_task_writes_when_it_stops(lab, tmp_path):

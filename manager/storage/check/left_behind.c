@@ -332,8 +332,14 @@ static void pair_own_data(struct pairing *p)
 static bool is_new_since(const struct pairing *p, uint64_t removed_ns)
 {
     const struct data_deploy *d = p->all->k->deploy;
+    const Swarm__V1__StackClaims *now = p->all->now;
 
-    return d->copy == nullptr && !p->all->now->is_copy &&
+    for (size_t i = 0; i < now->n_claims; i++) {
+        /* It has had data under this name. */
+        if (now->claims[i]->state != CLAIM_STATE(MOUNTED) && *now->claims[i]->service != '\0')
+            return false;
+    }
+    return d->copy == nullptr && !now->is_copy &&
            (p->created_ns == 0 ||
             (d->scope == DATA_DEPLOY_REQUEST && p->created_ns >= (int64_t)removed_ns));
 }

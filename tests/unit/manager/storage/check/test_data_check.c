@@ -702,6 +702,15 @@ static void removed_stack_concerns_only_new_stacks_of_its_project(void **)
            "the removed service old_db");
 }
 
+static void stack_that_is_deployed_again_is_not_new(void **)
+{
+    apply(with("old_db", "old_logs"));
+    apply(with("s_db", "s_data"));
+    remove_service("old", "old_db");
+    remove_service("s", "s_db");
+    assert_string_equal(deploy_from(DATA_PROJECT_SAME, also(with("s_db", "s_data"), "s_logs")), "");
+}
+
 static void stack_that_was_a_copy_causes_no_refusal(void **)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__StackClaims *all = nullptr;
@@ -1375,6 +1384,7 @@ int main(void)
         T(service_outside_a_stack_continues_with_a_copy),
         T(renamed_stack_is_refused_also_beside_staging),
         T(removed_stack_concerns_only_new_stacks_of_its_project),
+        T(stack_that_is_deployed_again_is_not_new),
         T(stack_that_was_a_copy_causes_no_refusal),
         T(claims_end_with_the_data_of_a_removed_stack),
         T(stack_that_was_removed_without_claims_is_known_by_its_names),
