@@ -155,7 +155,8 @@ networks:
         task = lab.wait_running(f"{stack}_{service}", 1)[0]
         return lab.container_pid(task, lab.number_of(task["NodeID"]))
 
-    shop, staging, other = deploy("shop", "shop", "db"), deploy("shop", "staging", "mail"), deploy("b", "other", "proxy")
+    shop, staging = deploy("shop", "shop", "db"), deploy("shop", "staging", "mail")
+    other = deploy("other", "other", "proxy")
     for pid in shop, staging, other:
         wait_for("all stacks", lambda pid=pid: all(ask(pid, name)[1] for name in ("shop_db", "staging_mail", "proxy")))
     assert not ask(staging, "db")[1] and not ask(shop, "mail")[1]
