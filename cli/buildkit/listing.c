@@ -106,11 +106,13 @@ static bool is_omitted(const struct walk *w, const char *name, const struct stat
     struct sw_err ignored;
     const char *sum;
 
-    if (w->omit == NULL || strv_has(&w->wanted, name))
+    if (w->omit == NULL)
         return false;
     path = sw_path_join(w->root, name);
     if (json_is_true(json_object_get(w->omit->paths, path)))
         return true;
+    if (strv_has(&w->wanted, name))
+        return false;
     sum =
         S_ISREG(st->st_mode) && st->st_size > 0 ? sum_of(path, st, w->omit->sums, &ignored) : NULL;
     if (sum == NULL || sum[PACKET_SUM_BYTES] == 0)

@@ -12,8 +12,8 @@
 #include "common/grpc/packet.h"
 #include "common/rules/ignore.h"
 
-/* What a deploy leaves out besides the ignore file, unless a wanted pattern is exactly that path: these paths, and
- * recovery keys. */
+/* What a deploy leaves out besides the ignore file: these paths, and each recovery key for which no wanted pattern is
+ * exactly its path. */
 struct listing_omissions {
     const json_t *paths; /* absolute path -> true, or false if taking it is an error; may be NULL */
     json_t *sums;        /* as for listing_read() */

@@ -113,11 +113,13 @@ static void select_source(const struct selection *s, const struct instruction *i
         if (rest == NULL || *rest++ == '\0' || sw_ignore_has(s->ignore, rest))
             continue;
         if (s->named != NULL &&
-            (strcmp(s->paths->v[i], joined) == 0 || strcmp(s->paths->v[i], source) == 0))
-            strv_add(s->named, s->paths->v[i]);
-        else if (sw_ignore_has(taken, rest) ||
-                 (s->named == NULL && project_below(s->paths->v[i], source) != NULL))
+            (strcmp(s->paths->v[i], joined) == 0 || strcmp(s->paths->v[i], source) == 0)) {
+            /* What RUN mounts is not in the image, so its name does not allow a COPY to take it. */
+            sw_strs_insert(in->kind == INSTRUCTION_RUN ? s->reached : s->named, s->paths->v[i]);
+        } else if (sw_ignore_has(taken, rest) ||
+                   (s->named == NULL && project_below(s->paths->v[i], source) != NULL)) {
             sw_strs_insert(s->out, s->paths->v[i]);
+        }
     }
     sw_ignore_free(taken);
 }

@@ -23,7 +23,7 @@ static void on_error_line(void *arg, const char *line)
 {
     struct project_git *g = arg;
 
-    if (g->failure == NULL && strstr(line, "not a git repository") == NULL &&
+    if (g->failure == NULL && strstr(line, "not a git repository (or any") == NULL &&
         !text_prefix(line, "Stopping at filesystem boundary"))
         g->failure = cli_strdup(line);
 }

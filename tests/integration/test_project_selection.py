@@ -201,6 +201,15 @@ def test_checkout_that_git_does_not_trust_is_refused(lab, tmp_path):
     swarm(lab, "deploy", "--dry-run", cwd=folder, env=env)
 
 
+def test_worktree_without_its_clone_is_refused(lab, tmp_path):
+    folder = new_project(tmp_path, "clone", "image: 'busybox:1', volumes: ['.:/www:ro']", {})
+    git(folder, "worktree", "add", "-q", tmp_path / "tree")
+    folder.rename(tmp_path / "moved")
+    assert "git worktree repair" in swarm(lab, "deploy", cwd=tmp_path / "tree", fails=True).stderr
+    git(tmp_path / "moved", "worktree", "repair")
+    swarm(lab, "deploy", "--dry-run", cwd=tmp_path / "tree")
+
+
 def obey(lab, rnd, folder, marked):
     """Deploys, and takes any of the ways that a refusal offers. Returns whether that has named the marked file."""
     r = swarm(lab, "deploy", cwd=folder, check=False)

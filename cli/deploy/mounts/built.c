@@ -26,7 +26,8 @@ static bool project_has(const struct deploy_mounts *m, const struct project_moun
     if (project_git_find(&m->git, outer->path) == nullptr)
         return access(path, F_OK) == 0;
     return project_git_find(&m->git, path) != nullptr ||
-           project_contains_any(path, &m->choices->upload);
+           project_contains_any(path, &m->choices->upload) ||
+           project_nearest(&m->choices->upload, path) != nullptr;
 }
 
 static void label_below(const struct deploy_mounts *m, const struct project_mount *outer)

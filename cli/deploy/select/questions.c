@@ -115,12 +115,14 @@ void questions_refuse_unread(const struct deploy_command *c, const struct projec
     char *top = git->unread != nullptr ? project_shell_word(git->unread) : nullptr;
 
     if (top != nullptr)
-        deploy_refuse(c,
-                      "Git cannot say which files of %s belong to the project: %s\n"
-                      "  If git is missing, install it. If the checkout belongs to another user "
-                      "whom you trust, run:\n"
-                      "    git config --global --add safe.directory %s",
-                      top, git->failure, top);
+        deploy_refuse(
+            c,
+            "Git cannot say which files of %s belong to the project: %s\n"
+            "  If the main clone of this worktree has moved, run \"git worktree repair\" there.\n"
+            "  If git is missing, install it. If the checkout belongs to another user "
+            "whom you trust, run:\n"
+            "    git config --global --add safe.directory %s",
+            top, git->failure, top);
 }
 
 void questions_refuse(const struct deploy_command *c, const char *dir,

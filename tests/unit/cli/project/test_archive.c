@@ -240,6 +240,7 @@ static void build_takes_an_untracked_path_unnamed_only_with_a_directory_or_a_pat
         { "COPY --exclude=*.jar . /www", "dist src/cache" },
         { "RUN --mount=target=/s true", "dist src/cache x.jar" },
         { "RUN --mount=source=x.jar,target=/s true", "" },
+        { "RUN --mount=source=x.jar,target=/s true\nCOPY . /www", "dist src/cache x.jar" },
     };
     SW_CLEANUP(sw_free_ptr) char *dir = project_join(top, "p");
     SW_CLEANUP(strv_fini) struct strv paths = { 0 };
