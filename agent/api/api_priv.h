@@ -223,6 +223,11 @@ struct container_ref { /* the result of api_container_find() */
 [[nodiscard]] int api_container_find(const struct agent_api *n, const char *name,
                                      struct container_ref *out, struct sw_err *err);
 
+/** api_container_by_kept_hostname() - whether the client of @req means by @name the running task that has kept this host
+ * name. @id is then set to its container (kept_hostname.c). */
+bool api_container_by_kept_hostname(const struct agent_api *a, const struct http_request *req,
+                                    const char *name, char id[CONTAINER_ID_CHARS + 1]);
+
 /** api_standalone_find() - the same for a standalone container. Return: NULL with @err, which is
  * SW_E_CONFLICT for the container of a task. */
 struct standalone *api_standalone_find(const struct agent_api *n, const char *name,

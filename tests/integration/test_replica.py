@@ -4,6 +4,7 @@ import functools
 import json
 import re
 import shlex
+import subprocess
 
 import pytest
 
@@ -85,6 +86,29 @@ def test_files_that_were_taken_over_survive_a_power_failure(lab, swarm, tmp_path
                                         check=False).stdout.split() == kept)
     replaced(lab, "power_mq", lambda: end(lab, "power_mq", 1))
     assert inside(lab, "power_mq", "cat /kept; hostname") == kept * 2
+
+
+def test_task_finds_its_own_container_by_its_host_name(lab, swarm):
+    def from_container(pid):
+        return json.loads(subprocess.check_output(
+            ["nsenter", "--pid", "--target", str(pid), "curl", "-fsS", "--unix-socket", lab.sock(1),
+             f"http://localhost/containers/{name}/json"], timeout=30))["Id"]
+
+    def from_node():
+        return lab.api("GET", f"/containers/{name}/json")["Id"]
+
+    swarm("service", "create", "-d", "--name", "agent", "--restart-delay", "0s", "--stop-grace-period", "0s",
+          "--constraint", "node.hostname==node1", "--mount", "source=agent,target=/data", "busybox:1",
+          "sh", "-c", SERVE.replace("$$", "$"))
+    name, = inside(lab, "agent", "hostname")
+    first = from_node()
+    replaced(lab, "agent", lambda: end(lab, "agent", 1))
+    running = lab.running("agent")[0]["Status"]["ContainerStatus"]
+    assert from_container(running["PID"]) == running["ContainerID"]
+    assert from_node() == first
+    swarm("rm", name)
+    assert from_node() == running["ContainerID"]
+    swarm("service", "rm", "agent")
 
 
 def test_service_outside_a_project_gets_new_files_and_keeps_the_name_of_its_data(lab, swarm):

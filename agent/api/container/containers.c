@@ -421,8 +421,11 @@ static void on_inspect(struct http_request *req, void *arg)
     const struct agent_api *a = arg;
     const char *id = http_arg(req, "id");
     struct sw_err err = { 0 };
+    char own[CONTAINER_ID_CHARS + 1];
     json_t *o = NULL;
 
+    if (api_container_by_kept_hostname(a, req, id, own))
+        id = own;
     if (api_container_inspect(a, id, &o, &err) < 0)
         http_reply_err(req, &err);
     else {
