@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/array.h"
+#include "common/base/path.h"
 #include "common/rules/service/container_path.h"
 #include "manager/storage/claims/alias.h"
 #include "manager/view/each.h"
@@ -160,6 +161,41 @@ static void compare_slots(struct losses *all, struct loss l, const Swarm__V1__St
     }
 }
 
+static const Swarm__V1__Mount *mount_above(const struct check_service *s, const char *path)
+{
+    const Swarm__V1__ContainerSpec *container = s->spec->task->container;
+    const Swarm__V1__Mount *above = nullptr;
+
+    for (size_t i = 0; i < container->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
+        const Swarm__V1__Mount *m = container->mounts[i];
+
+        if (sw_container_path_contains(m->target, path) &&
+            (above == nullptr || sw_container_path_contains(above->target, m->target)))
+            above = m;
+    }
+    return above;
+}
+
+/* True if the nearest mount above the path of @c has the same directory there, as when an upload is added to Git. */
+static bool is_in_mount_above(const struct check_service *s, const Swarm__V1__StackClaim *c)
+{
+    const Swarm__V1__Mount *above = mount_above(s, c->target);
+    SW_CLEANUP(sw_free_ptr) char *had = nullptr;
+    SW_CLEANUP(sw_free_ptr) char *has = nullptr;
+    SW_CLEANUP(sw_free_ptr) char *outer = nullptr;
+    SW_CLEANUP(sw_free_ptr) char *inner = sw_path_clean(c->target);
+
+    if (above == nullptr || c->mount == nullptr || above->type != c->mount->type ||
+        has_image_volume(s, c->target))
+        return false;
+    outer = sw_path_clean(above->target);
+    if (strncmp(inner, outer, strlen(outer)) != 0)
+        return false;
+    had = sw_asprintf("/%s/%s", c->mount->source, c->mount->volume_subpath);
+    has = sw_asprintf("/%s/%s/%s", above->source, above->volume_subpath, inner + strlen(outer));
+    return sw_container_path_equal(had, has);
+}
+
 /* A slot volume that an image's VOLUME has caused stays mounted whatever the next image declares. */
 static bool keeps_without_mount(const struct losses *all, const struct check_service *s,
                                 const Swarm__V1__StackClaim *c)
@@ -175,18 +211,10 @@ static bool keeps_without_mount(const struct losses *all, const struct check_ser
 static bool is_switched_above(struct losses *all, const struct check_service *s,
                               const Swarm__V1__StackClaim *c)
 {
-    const Swarm__V1__ContainerSpec *container = s->spec->task->container;
-    const Swarm__V1__Mount *above = nullptr;
+    const Swarm__V1__Mount *above = mount_above(s, c->target);
     const Swarm__V1__StackClaim *place;
     SW_CLEANUP(sw_free_ptr) char *name = nullptr;
 
-    for (size_t i = 0; i < container->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
-        const Swarm__V1__Mount *m = container->mounts[i];
-
-        if (sw_container_path_contains(m->target, c->target) &&
-            (above == nullptr || sw_container_path_contains(above->target, m->target)))
-            above = m;
-    }
     place = above != nullptr ? place_at(all, s, above, above->target) : nullptr;
     if (place == nullptr || has_image_volume(s, c->target))
         return false;
@@ -236,7 +264,8 @@ static void check_claim(struct losses *all, const struct check_service *s,
     if (c->is_released || !volume_policy_follows(s->spec) ||
         !folder_mount_is_data(s->spec->annotations, &at))
         return;
-    if (m == nullptr && !keeps_without_mount(all, s, c) && is_switched_above(all, s, c))
+    if (m == nullptr && !keeps_without_mount(all, s, c) &&
+        (is_in_mount_above(s, c) || is_switched_above(all, s, c)))
         return;
     if (m != nullptr ? m->type == SWARM__V1__MOUNT__TYPE__TMPFS : !keeps_without_mount(all, s, c)) {
         l.kind = LOSS_NOTHING;
