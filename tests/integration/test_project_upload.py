@@ -105,8 +105,8 @@ def test_a_local_data_file_does_not_replace_that_of_a_task_unasked(lab, tmp_path
     wait_data(lab, f"{stack}.{volume}")
     assert "No changes." in deploy("--dry-run")
     write(tmp_path, {"db": local})
-    for _ in range(2):
-        assert "--no-upload ./db to keep the cluster's file" in deploy(fails=True)
+    for forget in ([], ["--forget", "upload"]):  # the removed stack remembers the option as long as it has data
+        assert "--no-upload ./db to keep the cluster's file" in deploy(*forget, fails=True)
         assert "kept aside" not in deploy("--no-upload", "db")
         assert file_of(lab, f"{stack}_a", "/db").read_text() == "rows"
         assert f" in volume {stack}.{volume}\n" in swarm(lab, "stack", "rm", "--detach=false", stack).stdout
@@ -215,9 +215,9 @@ def test_a_build_copies_variables_and_secrets_only_by_name(lab, tmp_path):
     write(tmp_path, {".env": "B=1", "stage.env": "B=2", "conf/key": "k"})
     for options in (["--dry-run"], []):
         said = deploy(*options, fails=True)
-        assert "./.dockerignore:\n    .env\n    .git\n    conf\n    stage.env\n" in said
+        assert "./.dockerignore:\n    .env\n    conf\n    stage.env\n" in said
     assert not any(objects(lab, "built", kind) for kind in ("secrets", "services", "networks"))
-    write(tmp_path, {".dockerignore": ".env\n.git\nconf\n"})
+    write(tmp_path, {".dockerignore": ".env\nconf\n"})
     git(tmp_path, "add", ".dockerignore")
     deploy("--upload", "stage.env")
     assert sorted(os.listdir(file_of(lab, "built_site", "/www"))) == [
