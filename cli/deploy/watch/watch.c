@@ -309,6 +309,16 @@ static void print_completed_steps(FILE *out, const json_t *steps)
                           js_text(json_array_get(steps, i)));
 }
 
+static void print_left_data(const json_t *failure)
+{
+    const json_t *each;
+    size_t i;
+
+    json_array_foreach(js_get(failure, "LeftData"), i, each) escape_print_line(
+        stderr, "Only the withdrawn revision has used %s %s, which is kept with its data.",
+        *js_text(each) == '/' ? "folder" : "volume", js_text(each));
+}
+
 /* Prints the services that have failed, and at a @timeout those that are pending. Return: their number. */
 static unsigned explain_services(struct watching *w, bool timeout)
 {
@@ -356,6 +366,7 @@ static void print_hold(const struct watching *w)
         { "stated", "the failure_action of ", " says so" },
         { "not-caused", "it is not the cause", "" },
         { "restored", "the cluster was restored meanwhile", "" },
+        { "refused", "the return of ", " fails the checks of data" },
     };
     const json_t *failure = js_get(w->last, "Failure");
     const long long revision = js_int(w->o->plan, "Revision");
@@ -387,6 +398,7 @@ static void print_failed(struct watching *w)
         print_hold(w);
     }
     print_completed_steps(stderr, js_get(failure, "CompletedSteps"));
+    print_left_data(failure);
     fputs("  To go on, wait until it works, or correct the cause and deploy again.\n", stderr);
     if (js_bool(failure, "RollbackHelps"))
         escape_print_line(stderr, "  To go back: %s rollback %s", program, w->o->stack);
@@ -418,6 +430,7 @@ static int conclude(struct watching *w)
                           (long long)js_int(o->plan, "Revision"), o->stack,
                           (long long)js_int(w->last, "Revision"));
         print_completed_steps(stderr, js_get(w->last, "Failure.CompletedSteps"));
+        print_left_data(js_get(w->last, "Failure"));
         return 1;
     }
     /* Without waiting, the result must not depend on how soon a task fails. */

@@ -27,8 +27,8 @@ static const char *name_at(const char *const *names, size_t n, unsigned i)
 
 static json_t *failure_json(const Swarm__V1__StackFailure *f)
 {
-    static const char *const holds[] = { NULL,     "nothing-worked", "data",
-                                         "stated", "not-caused",     "restored" };
+    static const char *const holds[] = { NULL,         "nothing-worked", "data",   "stated",
+                                         "not-caused", "restored",       "refused" };
     json_t *o = json_pack("{s:s*}", "Hold", name_at(holds, SW_ARRAY_LEN(holds), f->hold));
     char text[SW_ID_CHARS + 1];
     struct sw_id id;
@@ -77,6 +77,9 @@ json_t *stack_describe_state(const struct api *a, const Swarm__V1__Resource *r)
         (void)json_object_set_new(failure, "Withdrawal", failure_json(attempt->withdrawal_failure));
     api_put_flag(failure, "RollbackHelps", failure != NULL && rollback_helps(s));
     api_put_flag(failure, "Unwritten", failure != NULL && attempt->is_unwritten);
+    if (failure != nullptr && attempt->n_left_data > 0)
+        (void)json_object_set_new(failure, "LeftData",
+                                  codec_strings(attempt->n_left_data, attempt->left_data));
     if (attempt->n_completed_steps > 0)
         (void)json_object_set_new(
             failure != NULL ? failure : o, "CompletedSteps",

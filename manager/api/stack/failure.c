@@ -171,11 +171,11 @@ static bool states_action(const Swarm__V1__ServiceSpec *spec)
 }
 
 static Swarm__V1__StackFailure__Hold find_hold(const struct stack_step *x,
-                                               const struct stack_verdict *verdict,
-                                               const struct view_service **by)
+                                               const struct stack_verdict *verdict, const char **by)
 {
     const struct view_service *failed = view_service_by_name(x->view, verdict->service);
     const bool is_written = x->stack->attempt->phase != STACK_PHASE(APPLYING);
+    const struct view_service *busy;
 
     *by = NULL;
     if (stack_revision(x->stack, x->stack->good) == NULL)
@@ -187,15 +187,20 @@ static Swarm__V1__StackFailure__Hold find_hold(const struct stack_step *x,
         has_changes_by_hand(x->stack) || (is_written && failed != NULL && !has_changed(x, failed)))
         return STACK_HOLD(NOT_CAUSED);
     if (is_written && failed != NULL && states_action(failed->s->spec)) {
-        *by = failed;
+        *by = failed->s->spec->annotations->name;
         return STACK_HOLD(STATED);
     }
-    *by = find_busy(x, true);
-    if (*by == NULL)
-        *by = find_busy(x, false);
-    if (*by == nullptr)
-        *by = find_converted(x);
-    return *by != NULL ? STACK_HOLD(DATA) : STACK_HOLD(NONE);
+    busy = find_busy(x, true);
+    if (busy == nullptr)
+        busy = find_busy(x, false);
+    if (busy == nullptr)
+        busy = find_converted(x);
+    if (busy != nullptr) {
+        *by = busy->s->spec->annotations->name;
+        return STACK_HOLD(DATA);
+    }
+    *by = stack_withdrawal_check(x);
+    return *by != nullptr ? STACK_HOLD(REFUSED) : STACK_HOLD(NONE);
 }
 
 static Swarm__V1__StackFailure *new_failure(const struct view *v,
@@ -221,6 +226,7 @@ static void begin_withdrawal(struct stack_step *x)
 
     stack_note_completed_steps(x->view, stack_manifest(x->view, s, s->target),
                                stack_manifest(x->view, s, s->good), a);
+    stack_withdrawal_note_data(x);
     s->target = s->good;
     s->pass++;
     a->is_withdrawn = true;
@@ -234,7 +240,7 @@ void stack_fail(struct stack_step *x, const struct stack_verdict *verdict, bool 
     Swarm__V1__StackAttempt *a = x->stack->attempt;
     Swarm__V1__StackRevision *revision = stack_revision(x->stack, x->stack->target);
     const bool may_withdraw = a->is_project && !a->is_withdrawn;
-    const struct view_service *by = NULL;
+    const char *by = NULL;
     const Swarm__V1__StackFailure__Hold hold =
         may_withdraw ? find_hold(x, verdict, &by) : STACK_HOLD(NONE);
     Swarm__V1__StackFailure **failure = a->is_withdrawn ? &a->withdrawal_failure : &a->failure;
@@ -247,7 +253,7 @@ void stack_fail(struct stack_step *x, const struct stack_verdict *verdict, bool 
     *failure = new_failure(x->view, verdict);
     (*failure)->hold = hold;
     if (by != NULL)
-        pb_set_string(&(*failure)->held_by, by->s->spec->annotations->name);
+        pb_set_string(&(*failure)->held_by, by);
     if (revision != NULL && revision->number != x->stack->good) {
         SW_CLEANUP(sw_free_ptr)
         char *line =

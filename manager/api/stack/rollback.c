@@ -9,6 +9,7 @@
 #include "manager/api/stack/downgrade.h"
 #include "manager/api/stack/request.h"
 #include "manager/api/stack/steps.h"
+#include "manager/storage/claims/claims.h"
 #include "manager/view/revision.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/shared_mount.h"
@@ -123,20 +124,40 @@ static void hold(struct stack_request *r, Swarm__V1__StackItem *item, const stru
     (void)json_object_set_new(r->held, name, json_string(image));
 }
 
+/* The claims include the VOLUMEs of images, and the mounts include the volumes of plugins. */
+static bool share_data(const struct view *v, const Swarm__V1__ServiceSpec *a,
+                       const Swarm__V1__ServiceSpec *b)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__StackClaims *all = pb_new(&swarm__v1__stack_claims__descriptor);
+
+    claims_add_service(all, v, a);
+    claims_add_service(all, v, b);
+    for (size_t i = 0; i < all->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = all->claims[i];
+
+        if (strcmp(c->service, a->annotations->name) == 0 &&
+            claims_find(all, b->annotations->name, c->source, CLAIM_STATE(MOUNTED)) != nullptr)
+            return true;
+    }
+    return shared_mount_find(a, b) != nullptr;
+}
+
 /* A service that is created has no specification to keep. It may have been removed, or renamed since. */
 static void check_creation(struct stack_request *r, const struct stack_return *to,
-                           const Swarm__V1__ServiceSpec *spec, const struct keys *running)
+                           Swarm__V1__ServiceSpec *spec, const struct keys *running)
 {
-    const char *name = spec->annotations->name, *writer = name;
-    const char *image = stack_find_newer_writer(to, name, spec);
+    const char *name = spec->annotations->name, *writer = name, *image;
     SW_CLEANUP(sw_free_ptr) char *text = nullptr;
 
+    stack_claims_add_service(r, spec, nullptr); /* "stack claim" may have given it other data */
+    image = stack_find_newer_writer(to, name, spec);
     for (size_t i = 0; image == nullptr && i < running->n; i++) {
         const Swarm__V1__ServiceSpec *other = view_service(to->view, running->v[i])->s->spec;
 
         writer = other->annotations->name;
         if (sw_strmap_get(&r->names[VIEW_SERVICE], writer) == nullptr &&
-            shared_mount_find(spec, other) != nullptr)
+            share_data(to->view, spec, other))
             image = stack_find_newer_writer(to, writer, spec);
     }
     if (image == nullptr)
@@ -160,7 +181,7 @@ static void hold_newer_images(struct stack_request *r, const Swarm__V1__Stack *s
     stack_list_services(to.view, r->name, &running);
     for (size_t i = 0; i < n; i++) {
         Swarm__V1__StackItem *item = stack_draft_service_at(d, i);
-        const Swarm__V1__ServiceSpec *spec = item->service->spec;
+        Swarm__V1__ServiceSpec *spec = item->service->spec;
         const struct view_service *s = view_service_by_name(to.view, spec->annotations->name);
         const char *image;
 

@@ -46,6 +46,14 @@ void stack_fail(struct stack_step *x, const struct stack_verdict *verdict, bool 
 /** stack_service_has_started() - true if a task of @s has started and not ended. */
 bool stack_service_has_started(const struct view_service *s);
 
+/* ---- withdrawal.c ---------------------------------------------------------------------------- */
+
+/** stack_withdrawal_check() - apply the checks of data to the last good revision. Data that only the failed request has
+ * had does not count. Return: the name of a service that they refuse, borrowed from the view; or NULL. */
+const char *stack_withdrawal_check(const struct stack_step *x);
+/** stack_withdrawal_note_data() - set StackAttempt.left_data, before the withdrawal changes any service. */
+void stack_withdrawal_note_data(const struct stack_step *x);
+
 /* ---- completion.c ---------------------------------------------------------------------------- */
 
 /** stack_runs_once() - true for a step, for a job without a schedule, and for a service whose tasks had completed in

@@ -689,6 +689,37 @@ static void withdrawal_does_not_pass_a_revision_that_stayed_with_a_newer_image(v
     assert_string_equal(image_of("db"), "db:18");
 }
 
+static void withdrawal_leaves_only_the_data_of_the_failed_request(void **state)
+{
+    static const char with_more[] =
+        "{\"Spec\":{\"TaskTemplate\":{\"ContainerSpec\":{\"Mounts\":["
+        "{\"Type\":\"volume\",\"Source\":\"data\",\"Target\":\"/d\"},"
+        "{\"Type\":\"volume\",\"Source\":\"more\",\"Target\":\"/more\"}]}}}}";
+    static const char pauses[] = "{\"Spec\":{\"UpdateConfig\":{\"FailureAction\":\"pause\"}}}";
+    enum { NONE_HAS_STAYED, ONE_HAS_STAYED, ONE_HAS_STAYED_WITH_THE_MOUNT, CASES };
+
+    for (int before = 0; before < CASES; before++) {
+        const bool is_refused = before == ONE_HAS_STAYED_WITH_THE_MOUNT;
+
+        teardown(state);
+        setup(state);
+        release_with("db:16", "web:1");
+        if (before != NONE_HAS_STAYED) {
+            deploy(entry("db", "db:16", is_refused ? with_more : WITH_DATA),
+                   entry("web", "web:2", pauses));
+            assert_int_equal(fails("web"), STACK_HOLD(STATED));
+        }
+        deploy(entry("db", "db:16", with_more), entry("web", "web:3", NULL));
+        assert_int_equal(fails("web"), is_refused ? STACK_HOLD(REFUSED) : STACK_HOLD(NONE));
+        assert_int_equal(service("db")->s->spec->task->container->n_mounts, is_refused ? 2 : 1);
+        assert_int_equal(stack()->attempt->n_left_data, !is_refused);
+        if (is_refused)
+            assert_false(try_to_submit(STACK_KIND(ROLLBACK), json_object()));
+        else
+            assert_string_equal(stack()->attempt->left_data[0], "more");
+    }
+}
+
 static void service_that_had_completed_is_not_run_again(void **state)
 {
     static const char once[] =
@@ -883,6 +914,7 @@ int main(void)
         TEST(removed_or_renamed_service_does_not_return_with_an_older_image),
         TEST(kept_service_keeps_what_it_depends_on),
         TEST(withdrawal_does_not_pass_a_revision_that_stayed_with_a_newer_image),
+        TEST(withdrawal_leaves_only_the_data_of_the_failed_request),
         TEST(service_that_had_completed_is_not_run_again),
         TEST(every_listed_revision_that_has_worked_keeps_its_images),
         TEST(revision_without_its_image_is_refused_unless_a_registry_has_it),
