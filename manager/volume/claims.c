@@ -92,7 +92,7 @@ static void advise_restore(const struct view *v, const struct volume_wait *w, st
         sw_buf_printf(out, "--name NEW %s/%s\"", n->home->hostname, saved_as);
         advise_use(v, w, "then copy the files of NEW to that path on a node, and run", "", out);
     } else if (w->reason == SW_REASON_VOLUME_DOWN) {
-        sw_buf_printf(out, "--lost-node %s\"", n->home->hostname);
+        sw_buf_printf(out, "--lost-node %s\"", node_argument_of_copy(v, n->home));
     } else if (volume_count_homes(n->record) > 1) {
         sw_buf_printf(out, "%s/%s\"", n->home->hostname, n->name);
     } else {

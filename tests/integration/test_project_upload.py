@@ -287,7 +287,7 @@ def test_two_deploys_at_once_leave_one_complete_version(lab, tmp_path):
     with ThreadPoolExecutor() as pool:
         results = list(pool.map(lambda v: swarm(lab, "deploy", "-d", "both", cwd=tmp_path / v, check=False), "23"))
     for r in results:
-        assert r.returncode == 0 or "since this command began" in r.stderr or "superseded" in r.stderr, r.output
+        assert r.returncode == 0 or "repeat this command" in r.stderr or "superseded" in r.stderr, r.output
     last, = (v for v in "23" if "No changes." in swarm(lab, "deploy", "--dry-run", "both", cwd=tmp_path / v).stdout)
     wait_content(lab, "both_a", "/d/f", last * 1_200_000)
 

@@ -216,6 +216,36 @@ def test_rollback_leaves_a_newer_image_from_outside_on_its_data(lab, tmp_path):
     swarm(lab, "stack", "rm", "held")
 
 
+def test_images_of_listed_revisions_survive_a_prune_and_a_missing_one_is_refused(lab, tmp_path):
+    def release(n, name):
+        write(tmp_path, {"Dockerfile": f"FROM busybox:1\nENV N={n}\n",
+                         **compose(**{name: service(build=".", image="site:1")})})
+        swarm(lab, "deploy", "pinned", cwd=tmp_path)
+        return lab.service(f"pinned_{name}")["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"]
+
+    first, second, *_ = [release(n, name) for n, name in enumerate(["app", "app", "web", "web"])]
+    swarm(lab, "system", "prune", "--all-nodes", "--force")
+    swarm(lab, "rollback", "--to", 1, "pinned")
+    assert lab.running("pinned_app")[0]["Spec"]["ContainerSpec"]["Image"] == first
+    swarm(lab, "image", "rm", "--force", lab.api("GET", f"/images/{second}/json")["Id"])
+    wait_for("the node's report",
+             lambda: swarm(lab, "rollback", "--dry-run", "--to", 2, "pinned", check=False).returncode)
+    task = task_of(lab, "pinned_app")
+    assert "no node that is up has its image" in swarm(lab, "rollback", "--to", 2, "pinned", status=1).stderr
+    assert task_of(lab, "pinned_app") == task
+    swarm(lab, "stack", "rm", "pinned")
+
+
+def test_withdrawal_names_the_data_that_only_its_revision_had(lab, tmp_path):
+    write(tmp_path, compose(web=service()))
+    swarm(lab, "deploy", "left", cwd=tmp_path)
+    write(tmp_path, compose(top={"volumes": {"new": {}}},
+                            web=service(["sh", "-c", "touch /new/rows; exit 3"], volumes=["new:/new"])))
+    said = swarm(lab, "deploy", "left", cwd=tmp_path, status=1).stderr
+    assert "Only the withdrawn revision has used volume left_new, which is kept with its data.\n" in said
+    swarm(lab, "stack", "rm", "left")
+
+
 def test_failure_of_the_last_good_revision_advises_no_rollback(lab, tmp_path):
     for n in 1, 2:
         write(tmp_path, compose(web=service(deploy={"replicas": 0}, environment={"N": n})))

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * restore_routes.c - start, list and cancel restores of volumes (manager/backup/volume_restore). */
 
+#include <string.h>
+
 #include "common/backup/files.h"
 #include "common/http/object_name.h"
 #include "manager/api/api_priv.h"
@@ -123,8 +125,9 @@ static int read_request(const struct view *v, json_t *body, Swarm__V1__VolumeRes
         pb_add(&out->n_references, &out->references, sw_strdup(json_string_value(volume)));
     }
     /* A node that was removed is known only by the hostname in the records of its volumes. */
-    if (lost[0] != '\0' && api_find_node(v, lost, false, &found, &ignored) == 0)
-        lost = view_node_name(view_as_node(found));
+    if (lost[0] != '\0' && api_find_node(v, lost, false, &found, &ignored) == 0 &&
+        strcmp(lost, view_node_name(view_as_node(found))) != 0)
+        lost = found->id;
     pb_set_string(&out->lost_node, lost);
     pb_set_string(&out->backup_id, backup);
     pb_set_string(&out->new_name, name);

@@ -19,6 +19,7 @@
 
 struct search {
     const struct view *v;
+    const char *node; /* as the request names it: by its ID, or by its hostname */
     const char *hostname;
     json_t *ids, *left; /* of the answer */
     Swarm__V1__Volume **todo;
@@ -26,20 +27,32 @@ struct search {
     bool is_known; /* a record has the hostname */
 };
 
-static bool is_lost(const struct view *v, const Swarm__V1__VolumeCopy *copy, const char *hostname)
+static uint64_t node_of(const Swarm__V1__VolumeCopy *copy)
 {
-    return copy->has_data && strcmp(copy->hostname, hostname) == 0 &&
-           volume_node_is_down(view_node(v, copy->node != 0 ? copy->node : copy->former_node));
+    return copy->node != 0 ? copy->node : copy->former_node;
 }
 
-const Swarm__V1__VolumeCopy *volume_restore_lost_home(const struct view *v,
-                                                      const Swarm__V1__Volume *record,
-                                                      const char *hostname)
+static bool is_lost(const struct view *v, const Swarm__V1__VolumeCopy *copy, const char *name)
+{
+    const struct view_node *node = view_node(v, node_of(copy));
+
+    return copy->has_data && volume_node_is_down(node) &&
+           (strcmp(copy->hostname, name) == 0 ||
+            (node != nullptr && strcmp(node->o->id, name) == 0));
+}
+
+static bool is_named(const struct search *s, const struct view_node *node)
+{
+    return strcmp(view_node_name(node), s->node) == 0 || strcmp(node->o->id, s->node) == 0;
+}
+
+const Swarm__V1__VolumeCopy *
+volume_restore_lost_home(const struct view *v, const Swarm__V1__Volume *record, const char *node)
 {
     for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        if (copy->n_users > 0 && is_lost(v, copy, hostname))
+        if (copy->n_users > 0 && is_lost(v, copy, node))
             return copy;
     }
     return NULL;
@@ -142,7 +155,7 @@ static void find_unrecorded(const struct search *s)
     }
     view_each_node(node, s->v)
     {
-        if (strcmp(view_node_name(node), s->hostname) != 0)
+        if (!is_named(s, node))
             continue;
         is_removed = false;
         if (volume_node_is_down(node))
@@ -168,7 +181,7 @@ static int find_active(const struct search *s, const Swarm__V1__VolumeRestore *r
         const Swarm__V1__VolumeRestore *r = volume_restore_of(s->v, stored);
 
         n += r->stage < RESTORE_STAGE(COMPLETE);
-        if (r->stage >= RESTORE_STAGE(COMPLETE) || strcmp(r->lost_node, s->hostname) != 0)
+        if (r->stage >= RESTORE_STAGE(COMPLETE) || strcmp(r->lost_node, s->node) != 0)
             continue;
         /* Planning stores the whole ID of the backup. */
         if (strncmp(r->backup_id, request->backup_id, strlen(request->backup_id)) != 0 ||
@@ -196,10 +209,10 @@ static void find_homes(struct search *s, const struct sw_strs *active)
             const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
             s->is_known |= strcmp(copy->hostname, s->hostname) == 0;
-            if (copy->n_users == 0 && !copy->outdated && is_lost(s->v, copy, s->hostname))
+            if (copy->n_users == 0 && !copy->outdated && is_lost(s->v, copy, s->node))
                 leave_copy(s, record->name, copy->n_departed > 0);
         }
-        if (volume_restore_lost_home(s->v, record, s->hostname) == NULL ||
+        if (volume_restore_lost_home(s->v, record, s->node) == NULL ||
             sw_strs_has(active, record->name) || (replicated != NULL && !replicated->from_local))
             continue;
         if (!folder_is_name(record->name)) {
@@ -253,7 +266,7 @@ static size_t take_group(struct search *s, size_t first, Swarm__V1__VolumeRestor
 
     for (size_t i = first; i < end; i++) {
         const Swarm__V1__Volume *record = s->todo[i];
-        const Swarm__V1__VolumeCopy *home = volume_restore_lost_home(s->v, record, s->hostname);
+        const Swarm__V1__VolumeCopy *home = volume_restore_lost_home(s->v, record, s->node);
 
         pb_add(&r->n_references, &r->references,
                may_be_saved_elsewhere(record, home)
@@ -262,7 +275,7 @@ static size_t take_group(struct search *s, size_t first, Swarm__V1__VolumeRestor
         for (size_t k = end; k < s->n_todo; k++) {
             Swarm__V1__Volume *other = s->todo[k];
 
-            if (share_a_slot(home, volume_restore_lost_home(s->v, other, s->hostname))) {
+            if (share_a_slot(home, volume_restore_lost_home(s->v, other, s->node))) {
                 s->todo[k] = s->todo[end];
                 s->todo[end++] = other;
             }
@@ -278,7 +291,7 @@ static int check_node(const struct search *s, struct sw_err *err)
 
     view_each_node(node, s->v)
     {
-        if (strcmp(view_node_name(node), s->hostname) != 0)
+        if (!is_named(s, node))
             continue;
         if (!volume_node_is_down(node))
             return sw_err_set(err, SW_E_PRECONDITION,
@@ -291,6 +304,35 @@ static int check_node(const struct search *s, struct sw_err *err)
     return is_known ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "node %.100s not found", s->hostname);
 }
 
+/* Machines from one disk image often have the same hostname, and one of them may be down only for a reboot. */
+static int check_one_machine(const struct search *s, struct sw_err *err)
+{
+    const Swarm__V1__VolumeCopy *first = nullptr;
+
+    view_each(o, s->v, VIEW_VOLUME)
+    {
+        const Swarm__V1__Volume *record = o->msg;
+
+        for (size_t i = 0; i < record->n_copies; i++) {
+            const Swarm__V1__VolumeCopy *copy = record->copies[i];
+            const struct view_node *listed;
+
+            if (copy->n_users == 0 || !is_lost(s->v, copy, s->node))
+                continue;
+            first = first != nullptr ? first : copy;
+            listed = view_node(s->v, node_of(copy));
+            listed = listed != nullptr ? listed : view_node(s->v, node_of(first));
+            if (node_of(copy) != node_of(first) && listed != nullptr)
+                return sw_err_set(
+                    err, SW_E_CONFLICT,
+                    "several machines with the hostname %.100s have data and are down "
+                    "or removed: name one by its ID in \"swarm node ls\", such as %s",
+                    s->hostname, listed->o->id);
+        }
+    }
+    return 0;
+}
+
 static int create_all(struct search *s, const char *id, const Swarm__V1__VolumeRestore *request,
                       struct txn *x, struct sw_err *err)
 {
@@ -300,6 +342,8 @@ static int create_all(struct search *s, const char *id, const Swarm__V1__VolumeR
 
     if (n < 0)
         return n;
+    if (check_one_machine(s, err) < 0)
+        return err->code;
     find_homes(s, &active);
     find_unrecorded(s);
     if (s->n_todo + json_array_size(s->ids) + json_array_size(s->left) == 0)
@@ -327,9 +371,12 @@ int volume_restore_lost_node(const struct view *v, const char *id,
                              const Swarm__V1__VolumeRestore *request, struct txn *x, json_t *answer,
                              struct sw_err *err)
 {
-    struct search s = {
-        .v = v, .hostname = request->lost_node, .ids = json_array(), .left = json_array()
-    };
+    const struct view_node *by_id = view_as_node(view_by_id(v, VIEW_NODE, request->lost_node));
+    struct search s = { .v = v,
+                        .node = request->lost_node,
+                        .hostname = by_id != nullptr ? view_node_name(by_id) : request->lost_node,
+                        .ids = json_array(),
+                        .left = json_array() };
     int r;
 
     (void)json_object_set_new(answer, "IDs", s.ids);

@@ -612,16 +612,49 @@ static int add_reference(struct plan *p, const char *reference, struct sw_err *e
     return add_item(p, item, err);
 }
 
-/* True if @entry has the data of @home, or what its tasks used before it. */
-static bool is_backup_of(const Swarm__V1__ManifestEntry *entry, const Swarm__V1__VolumeCopy *home)
+static bool has_id_of(const Swarm__V1__ManifestEntry *entry, const Swarm__V1__VolumeCopy *copy)
 {
-    return manifest_is_home(entry) || (home->id != 0 && sw_uint_or(entry->copy_id, 0) == home->id);
+    return copy->id != 0 && sw_uint_or(entry->copy_id, 0) == copy->id;
+}
+
+/* A move keeps the ID. Return: the one entry in which @home was saved as a home, on whichever node; or NULL. */
+static const Swarm__V1__ManifestEntry *
+find_by_id(const struct plan *p, const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *home)
+{
+    const Swarm__V1__ManifestEntry *found = nullptr;
+    size_t n = 0;
+
+    for (size_t i = 0; i < record->n_copies; i++) {
+        /* "volume use" has given another replica the copy that a move had left behind. */
+        if (record->copies[i] != home && record->copies[i]->n_users > 0 &&
+            record->copies[i]->id == home->id)
+            return nullptr;
+    }
+    for (size_t i = 0; i < p->manifest->n_volumes; i++) {
+        const Swarm__V1__ManifestEntry *entry = p->manifest->volumes[i];
+
+        if (is_meant(entry, record->name) && manifest_is_home(entry) && has_id_of(entry, home)) {
+            found = entry;
+            n++;
+        }
+    }
+    return n == 1 ? found : nullptr;
+}
+
+/* With a home for each replica, a copy with another ID may be that of another replica, which was on this node then. */
+static bool may_be_of_other_replica(const Swarm__V1__ManifestEntry *entry,
+                                    const Swarm__V1__Volume *record,
+                                    const Swarm__V1__VolumeCopy *home)
+{
+    return (volume_count_homes(record) > 1 || home->slot > 1) && home->id != 0 &&
+           sw_uint_or(entry->copy_id, 0) != 0 && !has_id_of(entry, home);
 }
 
 /* Rule 10. */
 static int add_lost(struct plan *p, const char *reference, struct sw_err *err)
 {
     const char *name = volume_restore_name_in(reference), *lost = p->r->lost_node;
+    const Swarm__V1__Volume *record = volume_record(p->v, name);
     SW_CLEANUP(sw_free_ptr) char *there = sw_asprintf("%s/%s", lost, name);
     const char *const choices[] = { there, reference };
     struct item item = { .name = name };
@@ -629,14 +662,24 @@ static int add_lost(struct plan *p, const char *reference, struct sw_err *err)
 
     if (p->r->new_name[0] != '\0') /* only a damaged record has both */
         return sw_err_set(err, SW_E_INVALID, "a lost node's volumes keep their names");
-    item.replaced = volume_restore_lost_home(p->v, volume_record(p->v, name), lost);
+    item.replaced = volume_restore_lost_home(p->v, record, lost);
     if (item.replaced == NULL)
         return sw_err_set(err, SW_E_CONFLICT, "%s has returned, or is no longer the home of %s",
                           lost, name);
+    if ((item.entry = find_by_id(p, record, item.replaced)) != nullptr)
+        return add_item(p, item, err);
+    /* Otherwise, what its tasks have used before this copy. */
     for (size_t i = 0; i < SW_ARRAY_LEN(choices); i++) {
-        if (find_entry(p, choices[i], &item.entry, &absent) == 0 &&
-            is_backup_of(item.entry, item.replaced))
-            return add_item(p, item, err);
+        if (find_entry(p, choices[i], &item.entry, &absent) < 0 ||
+            !(manifest_is_home(item.entry) || has_id_of(item.entry, item.replaced)))
+            continue;
+        if (may_be_of_other_replica(item.entry, record, item.replaced))
+            return sw_err_set(err, SW_E_CONFLICT,
+                              "backup %s has another copy of %s than the lost one, perhaps that of "
+                              "another replica: to use it anyway, run \"swarm volume restore --at "
+                              "%s %s/%s\"",
+                              p->r->backup_id, name, p->r->backup_id, item.entry->hostname, name);
+        return add_item(p, item, err);
     }
     return sw_err_set(err, SW_E_NOT_FOUND, "backup %s lacks %s", p->r->backup_id, there);
 }

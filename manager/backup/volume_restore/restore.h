@@ -41,11 +41,10 @@ const Swarm__V1__Resource *volume_restore_next(const struct view *v);
 [[nodiscard]] int volume_restore_lost_node(const struct view *v, const char *id,
                                            const Swarm__V1__VolumeRestore *request, struct txn *x,
                                            json_t *answer, struct sw_err *err);
-/** volume_restore_lost_home() - the home with data that @record (may be NULL) has on a node with @hostname that is
+/** volume_restore_lost_home() - the home with data that @record (may be NULL) has on @node, an ID or a hostname, if that is
  * down or was removed. Return: borrowed; NULL if there is none. */
-const Swarm__V1__VolumeCopy *volume_restore_lost_home(const struct view *v,
-                                                      const Swarm__V1__Volume *record,
-                                                      const char *hostname);
+const Swarm__V1__VolumeCopy *
+volume_restore_lost_home(const struct view *v, const Swarm__V1__Volume *record, const char *node);
 /** volume_restore_name_in() - the NAME in @reference, which is [NODE/]NAME. Borrowed from it. */
 const char *volume_restore_name_in(const char *reference);
 

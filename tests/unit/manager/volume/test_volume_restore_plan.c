@@ -455,6 +455,53 @@ static void no_volume_of_a_lost_node_starts_empty(void **state)
     assert_string_equal(plan_stored("r00"), "n1");
 }
 
+static void saved_copy(uint64_t node, uint64_t id)
+{
+    json_t *volumes = json_object_get(manifest, "Volumes");
+
+    saved(node, "data", "current");
+    json_object_set_new(json_array_get(volumes, json_array_size(volumes) - 1), "CopyID",
+                        json_sprintf("%llu", (unsigned long long)id));
+}
+
+static void replica_gets_only_the_backup_of_its_own_copy(void **)
+{
+    Swarm__V1__Service *s = build_service("db", 2);
+    const Swarm__V1__Volume *record;
+
+    s->spec->task->placement = pb_new(&swarm__v1__placement__descriptor);
+    s->spec->task->placement->max_replicas = 1;
+    (void)create(s, "wait");
+    record = volume_record(m.view, "data");
+    assert_int_equal(volume_count_homes(record), 2);
+    saved_copy(n[0], volume_copy_on(record, n[1])->id); /* the replicas have changed places since */
+    set_state(n[0], DOWN);
+    (void)lose("n0");
+    assert_non_null(strstr(plan_stored("r00"), "perhaps that of another replica"));
+    saved_copy(n[1], lost_home("data")->id);
+    assert_string_equal(plan_stored("r00"), "n2");
+    assert_non_null(strstr(r->volumes[0]->entry, "\"n1\""));
+}
+
+static void machines_with_one_hostname_are_named_by_their_ids(void **)
+{
+    const uint64_t namesake = join("n0");
+
+    model_node_availability(&m, namesake, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    (void)on_n0("db", "data", NULL);
+    model_node_availability(&m, namesake, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+    model_node_availability(&m, n[0], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    (void)on_n0("wiki", "pages", NULL);
+    saved(namesake, "pages", "current");
+    set_state(n[0], DOWN);
+    set_state(namesake, DOWN);
+    assert_non_null(strstr(lose("n0"), "several machines with the hostname n0"));
+    assert_string_equal(lose(view_node(m.view, namesake)->o->id),
+                        "{'IDs':['r00'],'NotRestored':[]}");
+    assert_string_equal(plan_stored("r00"), "n1");
+    assert_string_equal(r->volumes[0]->name, "pages");
+}
+
 static void removed_node_is_named_by_its_hostname(void **state)
 {
     const uint64_t db = database("wait");
@@ -639,6 +686,8 @@ int main(void)
         TEST(node_that_returns_during_the_download_stays_the_home),
         TEST(repeated_command_with_another_backup_or_node_is_refused),
         TEST(no_volume_of_a_lost_node_starts_empty),
+        TEST(replica_gets_only_the_backup_of_its_own_copy),
+        TEST(machines_with_one_hostname_are_named_by_their_ids),
         TEST(removed_node_is_named_by_its_hostname),
         TEST(volume_that_has_failed_over_is_not_at_home_on_the_lost_node),
         TEST(stale_copy_is_restored_only_by_its_full_name),
