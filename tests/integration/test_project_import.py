@@ -661,6 +661,8 @@ def test_import_joins_the_other_data_of_its_service_and_needs_a_node_that_can_ru
     swarm(lab, *command, cwd=tmp_path)
     assert (node_of(lab, "join_db"), seen(lab, "join_db", "/data/rows").read_text()) == (3, "1")
 
+    assert "swarm stack release join join_db:join.data" in swarm(lab, "rollback", "join", fails=True).stderr
+    swarm(lab, "stack", "release", "join", "join_db:join.data")
     swarm(lab, "rollback", "join")
     assert not seen(lab, "join_db", "/data/rows").exists()
     swarm(lab, "deploy", "join", cwd=tmp_path)
