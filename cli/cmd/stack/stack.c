@@ -278,6 +278,7 @@ const struct command cmd_stack[] = {
       .summary = "Let the next deploy or rollback continue without some data",
       .more =
           "DATA is a volume or a folder, after SERVICE: if only that service is to leave it. "
+          "SERVICE:DATA:PATH leaves it only at that path in the container. "
           "Nothing is deleted. It also undoes \"stack claim\". A deploy that is refused for its "
           "data prints this command.",
       .run = stack_run_release },

@@ -437,6 +437,7 @@ static void check_data(struct stack_request *r)
                                                         ? r->a->o.scheduler(r->a->o.arg)
                                                         : NULL,
                                        .facts = facts,
+                                       .is_rollback = !is_deploy,
                                        .is_preview = r->is_dry_run,
                                        .project_of = stack_claims_project_of,
                                        .arg = r,

@@ -51,6 +51,7 @@ struct data_deploy {
     struct data_copy *copy; /* likewise; may be NULL */
     struct scheduler *scheduler;    /* for choosing the nodes of both; may be NULL */
     const struct data_facts *facts; /* one for each of @specs; may be NULL */
+    bool is_rollback;               /* @specs are from a revision */
     bool is_preview;                /* images that are unknown may be built first */
     /** project_of() - compare the project of the removed @stack with that of the deploy. May be NULL. */
     enum data_project (*project_of)(const void *arg, const char *stack);

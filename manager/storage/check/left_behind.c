@@ -7,14 +7,13 @@
 #include <string.h>
 
 #include "common/base/array.h"
-#include "common/project/mount.h"
 #include "common/rules/service/container_path.h"
-#include "common/rules/service/project_files.h"
 #include "manager/storage/check/losses.h"
 #include "manager/storage/claims/alias.h"
 #include "manager/view/each.h"
 #include "manager/view/stack/stack.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/policy.h"
 #include "manager/volume/rename.h"
 #include "proto/pb.h"
 
@@ -91,20 +90,6 @@ static bool is_refused(const struct losses *all, const Swarm__V1__StackClaim *c)
     return false;
 }
 
-static bool has_project_files(const struct check_service *s, const Swarm__V1__Mount *m)
-{
-    const Swarm__V1__ContainerSpec *c = s->spec->task->container;
-
-    for (size_t i = 0; m != nullptr && i < c->n_secrets; i++) {
-        const char *file = sw_project_is_part(c->secrets[i]) ? c->secrets[i]->file->name : nullptr;
-
-        if (file != nullptr &&
-            sw_container_path_equal(strchr(file + strlen(SW_PROJECT_PARTS), '/'), m->target))
-            return true;
-    }
-    return false;
-}
-
 static void find_places(struct pairing *p)
 {
     const struct losses *all = p->all;
@@ -130,7 +115,7 @@ static void find_places(struct pairing *p)
             continue;
         /* A directory of configuration files is not meant for just any data. */
         add_place(p, c, is_older ? LOSS_OLDER : LOSS_EMPTY,
-                  has_project_files(s, c->mount) ? MATCH_PATH : MATCH_NOTHING);
+                  losses_has_project_files(s, c->mount) ? MATCH_PATH : MATCH_NOTHING);
     }
     p->n_known = p->n_places;
 }
@@ -344,10 +329,105 @@ static bool is_new_since(const struct pairing *p, uint64_t removed_ns)
             (d->scope == DATA_DEPLOY_REQUEST && p->created_ns >= (int64_t)removed_ns));
 }
 
+/* Completes @l with what its service would find in place of the data. Return: false if that is no loss. */
+static bool find_loss(const struct pairing *p, const Swarm__V1__StackClaims *its, struct loss *l)
+{
+    const Swarm__V1__ServiceSpec *spec = l->service->spec;
+    const Swarm__V1__Mount at = { .target = l->claim->target };
+    const Swarm__V1__Mount *m = source_mount_at(spec, l->target);
+    const Swarm__V1__StackClaim *place =
+        losses_claim_at(p->all->next, spec->annotations->name, l->target);
+
+    if (place == nullptr) {
+        l->kind = LOSS_NOTHING;
+        return m == nullptr && volume_policy_follows(spec) &&
+               folder_mount_is_data(spec->annotations, &at);
+    }
+    l->kind = losses_has_files(p->all, place, l->data.slot) ? LOSS_OLDER : LOSS_EMPTY;
+    l->source = place->source;
+    /* The new stack lacks the aliases of the removed one, so the same files can now mean what the service had left. */
+    return strcmp(place->source, l->claim->source) != 0 &&
+           (l->kind == LOSS_EMPTY || losses_is_data_of_alias(its, l->claim->source));
+}
+
+/* A service stays when its project is renamed. This finds the losses in which no data and empty place are a pair. */
+static void check_same_services(struct pairing *p, const char *stack,
+                                const Swarm__V1__StackClaims *its)
+{
+    struct losses *all = p->all;
+
+    for (size_t i = 0; i < its->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = its->claims[i];
+        const char *part = claims_own_part(stack, c->service);
+        SW_CLEANUP(sw_free_ptr)
+        char *name = sw_asprintf("%s%s", all->stack, part != nullptr ? part : "");
+        struct loss l = { .service = sw_strmap_get(&all->services, name),
+                          .target = c->target,
+                          .claim = c,
+                          .stack = stack };
+
+        if (l.service != nullptr && c->state != CLAIM_STATE(LEFT) &&
+            claims_find(all->now, nullptr, c->source, CLAIM_STATE(LEFT)) == nullptr &&
+            (l.data = claim_data(p->view, c, 0)).node != 0 && find_loss(p, its, &l))
+            losses_add(all, l);
+    }
+}
+
+/* Return: a secret of the deploy that does not exist yet, and has the name of one that @stack has generated; or NULL. */
+static const char *find_new_secret(const struct pairing *p, const char *stack,
+                                   const Swarm__V1__StackClaims *its)
+{
+    const struct check_cluster *k = p->all->k;
+
+    for (const struct check_service *s = k->services; s < k->services + k->deploy->n_specs; s++) {
+        const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+
+        for (size_t i = 0; i < c->n_secrets * its->n_secrets; i++) {
+            const char *name = c->secrets[i / its->n_secrets]->name;
+            const char *former = its->secrets[i % its->n_secrets];
+
+            if (has_same_part(p->all->stack, name, stack, former) &&
+                view_by_name(p->view, VIEW_SECRET, name) == nullptr &&
+                view_by_name(p->view, VIEW_SECRET, former) != nullptr)
+                return name;
+        }
+    }
+    return nullptr;
+}
+
+/* A folder, or a volume with a name of its own, is the same in the renamed stack. Its generated secrets are not. */
+static void check_secrets(struct pairing *p, const char *stack, const Swarm__V1__StackClaims *its)
+{
+    const char *secret = find_new_secret(p, stack, its);
+
+    for (size_t i = 0; secret != nullptr && i < its->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = its->claims[i];
+        const Swarm__V1__StackClaim *place =
+            claims_find(p->all->next, nullptr, c->source, CLAIM_STATE(MOUNTED));
+        struct claim_data data;
+
+        if (place == nullptr || c->state == CLAIM_STATE(LEFT) ||
+            claims_find(p->all->now, nullptr, c->source, CLAIM_STATE(LEFT)) != nullptr ||
+            (data = claim_data(p->view, c, 0)).node == 0)
+            continue;
+        losses_add(p->all,
+                   (struct loss){ .kind = LOSS_SECRET,
+                                  .service = sw_strmap_get(&p->all->services, place->service),
+                                  .target = place->target,
+                                  .source = place->source,
+                                  .claim = c,
+                                  .data = data,
+                                  .stack = stack,
+                                  .secret = secret });
+        return;
+    }
+}
+
 static void pair_removed_stack(struct pairing *p, const char *stack)
 {
     const struct data_deploy *d = p->all->k->deploy;
     const Swarm__V1__StackClaims *its = claims_stored(p->view, stack);
+    const size_t n = p->all->n;
     enum data_project project;
 
     if (its->is_copy || strcmp(stack, p->all->stack) == 0 ||
@@ -362,6 +442,11 @@ static void pair_removed_stack(struct pairing *p, const char *stack)
                      name_in_file(stack, its, its->claims[i]));
     }
     pair(p, project == DATA_PROJECT_SAME ? MATCH_NOTHING : MATCH_NAME);
+    if (p->all->n == n && project == DATA_PROJECT_SAME)
+        check_same_services(p, stack, its);
+    /* Continuing with any of its data takes the secrets along. */
+    if (p->all->n == n && project != DATA_PROJECT_OTHER)
+        check_secrets(p, stack, its);
 }
 
 static bool is_claimed(const struct view *v, const char *source)

@@ -39,6 +39,9 @@ static void put_place(struct sw_buf *out, const struct loss *l)
     else if (l->kind == LOSS_COVERED)
         sw_buf_printf(out, "would start with a new, empty VOLUME of its image at %s, above %s",
                       l->target, l->claim->target);
+    else if (l->kind == LOSS_HIDDEN)
+        sw_buf_printf(out, "would get %s %s at %s, which hides what it may have written there",
+                      folder_noun(name), name, l->target);
     else if (l->kind == LOSS_OLDER)
         sw_buf_printf(out, "would return to the older data in %s %s at %s", folder_noun(name), name,
                       l->target);
@@ -76,16 +79,34 @@ static void put_cause(struct sw_buf *out, const struct view *v, const struct los
 /* ---- the commands of a stack ----------------------------------------------------------------- */
 
 /* The PLACE of "stack claim", for sw_free(). A name means the same in all services, unless @is_for_one, or others are
- * to keep what it stands for now. */
+ * to keep what it stands for now. In a revision, a name may be the result of an alias, and then gets no other for all services. */
 static char *place_word(const struct losses *all, const struct loss *l, bool is_for_one)
 {
     SW_CLEANUP(sw_free_ptr) char *name = losses_declared_name(all, l->service, l->target);
 
-    if (*name != '\0' && !is_for_one &&
+    if (*name != '\0' && !is_for_one && !all->k->deploy->is_rollback &&
+        (l->kind != LOSS_OLDER || l->stack == nullptr) &&
         alias_find(all->now, service_of(l), l->target, name) == nullptr &&
         claims_find(all->now, nullptr, l->source, CLAIM_STATE(MOUNTED)) == nullptr)
         return sw_steal(name);
     return sw_asprintf("%s:%s%s%s", service_of(l), name, *name != '\0' ? ":" : "", l->target);
+}
+
+/* What "stack release" names, for sw_free(). A service that has the data at several paths leaves it only at one. */
+static char *release_word(const struct losses *all, const struct loss *l)
+{
+    size_t n_paths = 0;
+
+    if (!is_own(l))
+        return sw_strdup(l->claim->source);
+    for (size_t i = 0; i < all->now->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = all->now->claims[i];
+
+        n_paths += c->state != CLAIM_STATE(LEFT) && strcmp(c->service, service_of(l)) == 0 &&
+                   strcmp(c->source, l->claim->source) == 0;
+    }
+    return sw_asprintf("%s:%s%s%s", service_of(l), l->claim->source, n_paths > 1 ? ":" : "",
+                       n_paths > 1 ? l->claim->target : "");
 }
 
 static bool can_pass(const struct losses *all, const struct loss *l)
@@ -95,7 +116,8 @@ static bool can_pass(const struct losses *all, const struct loss *l)
         source_mount_at(declared != nullptr ? declared : l->service->spec, l->target);
 
     /* An import is never replicated. */
-    return all->stack != nullptr && alias_can_replace(m, l->claim->mount) &&
+    return all->stack != nullptr && l->kind != LOSS_HIDDEN && l->kind != LOSS_SECRET &&
+           alias_can_replace(m, l->claim->mount) &&
            !(*l->claim->service == '\0' && m != nullptr && m->replicated);
 }
 
@@ -263,7 +285,7 @@ static void refuse_taken(const struct losses *all, const struct loss *l)
     check_put_word(&text, place);
     sw_buf_printf(&text, "\n  To start empty, run: swarm stack claim %s", all->stack);
     check_put_word(&text, own);
-    check_put_word(&text, *declared != '\0' ? declared : place);
+    check_put_word(&text, *declared != '\0' && !all->k->deploy->is_rollback ? declared : place);
     check_refuse(l->service, sw_strdup(sw_buf_str(&text)));
 }
 
@@ -276,8 +298,29 @@ static void put_release_condition(struct sw_buf *out, const struct losses *all,
 
     if (l->kind == LOSS_OLDER)
         sw_buf_puts(out, " except for that older data");
+    else if (l->kind == LOSS_HIDDEN)
+        sw_buf_printf(out, " at %s, and keep the rest", l->target);
     else if (moved != nullptr)
         sw_buf_printf(out, " at %s, and have the data only at %s", l->target, moved->target);
+}
+
+static void refuse_secret(const struct losses *all, const struct loss *l)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    sw_buf_printf(&text, "service %s would start with the new secret %s, while ", service_of(l),
+                  l->secret);
+    put_data(&text, all->k->view, l);
+    sw_buf_printf(&text,
+                  ", and may need the former one\n"
+                  "  To continue with the data and its secrets, run: swarm stack claim %s",
+                  all->stack);
+    check_put_word(&text, l->source);
+    check_put_word(&text, l->source);
+    sw_buf_printf(&text, "\n  To use the data with new secrets, run: swarm stack release %s",
+                  all->stack);
+    check_put_word(&text, l->source);
+    check_refuse(l->service, sw_strdup(sw_buf_str(&text)));
 }
 
 /* Words the loss number @first, with the later ones that belong to it. These are marked in @is_said. */
@@ -302,8 +345,7 @@ static void refuse(const struct losses *all, size_t first, bool *is_said)
             sw_buf_puts(&text, i > first ? "\n  Also, " : "");
             (each->has_no_place ? put_data : put_cause)(&text, all->k->view, each);
         }
-        left = sw_asprintf("%s%s%s", is_own(each) ? service_of(each) : "", is_own(each) ? ":" : "",
-                           each->claim->source);
+        left = release_word(all, each);
         put_once(&release, &said, left, nullptr);
         if (each->has_no_place)
             continue;
@@ -313,7 +355,9 @@ static void refuse(const struct losses *all, size_t first, bool *is_said)
     if (n > LINES_MAX + 1)
         sw_buf_printf(&text, "\n  The commands name %zu more.", n - LINES_MAX - 1);
     sw_buf_puts(&text, "\n  To continue with the data");
-    if (!can_pass(all, l))
+    if (l->kind == LOSS_HIDDEN)
+        sw_buf_puts(&text, ", leave out that mount, or use an image without that VOLUME");
+    else if (!can_pass(all, l))
         put_continuation_by_copy(&text, all, l);
     else
         sw_buf_printf(&text, "%s, run: swarm stack claim %s%s",
@@ -339,6 +383,8 @@ void losses_refuse(const struct losses *all)
         assert(all->stack != nullptr || all->v[i].kind == LOSS_EMPTY);
         if (all->v[i].kind == LOSS_TAKEN)
             refuse_taken(all, &all->v[i]);
+        else if (all->v[i].kind == LOSS_SECRET)
+            refuse_secret(all, &all->v[i]);
         else
             refuse(all, i, is_said);
     }

@@ -6,7 +6,9 @@
 
 #include "common/base/array.h"
 #include "common/base/path.h"
+#include "common/project/mount.h"
 #include "common/rules/service/container_path.h"
+#include "common/rules/service/project_files.h"
 #include "manager/storage/claims/alias.h"
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
@@ -50,6 +52,20 @@ bool losses_has_files(const struct losses *all, const Swarm__V1__StackClaim *pla
            source_exists(d->view, name);
 }
 
+bool losses_has_project_files(const struct check_service *s, const Swarm__V1__Mount *m)
+{
+    const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+
+    for (size_t i = 0; m != nullptr && i < c->n_secrets; i++) {
+        const char *file = sw_project_is_part(c->secrets[i]) ? c->secrets[i]->file->name : nullptr;
+
+        if (file != nullptr &&
+            sw_container_path_equal(strchr(file + strlen(SW_PROJECT_PARTS), '/'), m->target))
+            return true;
+    }
+    return false;
+}
+
 bool losses_is_mounted_by(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                           const char *source)
 {
@@ -79,7 +95,7 @@ char *losses_declared_name(const struct losses *all, const struct check_service 
     return name != nullptr ? name : sw_strdup("");
 }
 
-static const Swarm__V1__StackClaim *claim_at(const Swarm__V1__StackClaims *claims,
+const Swarm__V1__StackClaim *losses_claim_at(const Swarm__V1__StackClaims *claims,
                                              const char *service, const char *target)
 {
     for (size_t i = 0; i < claims->n_claims; i++) {
@@ -104,13 +120,19 @@ static bool has_image_volume(const struct check_service *s, const char *target)
 }
 
 /* The users of a home also show what a service had before its stack had claims. */
-static bool has_left(const struct losses *all, const struct check_service *s, const char *source,
-                     const char *name)
+static bool has_left(const struct losses *all, const struct check_service *s, const char *target,
+                     const char *source, const char *name)
 {
     const char *service = s->spec->annotations->name;
     const Swarm__V1__Volume *record = volume_record(all->k->view, name);
     bool has_used = claims_find(all->now, service, source, CLAIM_STATE(LEFT)) != nullptr;
 
+    /* That holds even if the service still has the data at another path. */
+    if (claims_find_at(all->now, service, target, source, CLAIM_STATE(LEFT)) != nullptr)
+        return source_data_node(all->k->view, name, nullptr) != 0;
+    /* The user has declined it, for example when the project was renamed. */
+    has_used |= claims_find(all->now, "", source, CLAIM_STATE(LEFT)) != nullptr &&
+                claims_find(all->now, nullptr, source, CLAIM_STATE(MOUNTED)) == nullptr;
     for (size_t i = 0; record != nullptr && i < record->n_copies; i++)
         has_used |= volume_users_find(record->copies[i]->users, record->copies[i]->n_users,
                                       service) != nullptr;
@@ -150,7 +172,7 @@ static void compare_slots(struct losses *all, struct loss l, const Swarm__V1__St
         if (strcmp(had, gets) == 0)
             continue;
         /* Only a stack can store the decision to return. */
-        l.kind = all->stack != nullptr && has_left(all, l.service, place->source, gets)
+        l.kind = all->stack != nullptr && has_left(all, l.service, l.target, place->source, gets)
                      ? LOSS_OLDER
                      : LOSS_EMPTY;
         if (l.kind == LOSS_OLDER || !losses_has_files(all, place, l.data.slot)) {
@@ -204,7 +226,7 @@ static bool keeps_without_mount(const struct losses *all, const struct check_ser
 
     return strcmp(own, c->source) == 0 &&
            (has_image_volume(s, c->target) ||
-            claim_at(all->next, s->spec->annotations->name, c->target) != nullptr);
+            losses_claim_at(all->next, s->spec->annotations->name, c->target) != nullptr);
 }
 
 /* True if the path of @c is now in a new mount above it, which has other existing data. */
@@ -220,8 +242,9 @@ static bool is_switched_above(struct losses *all, const struct check_service *s,
         return false;
     name = source_in_slot(place->source, check_first_slot(s->spec));
     return strcmp(place->source, c->source) != 0 &&
-           claim_at(all->now, c->service, above->target) == nullptr &&
-           source_exists(all->k->view, name) && !has_left(all, s, place->source, name);
+           losses_claim_at(all->now, c->service, above->target) == nullptr &&
+           source_exists(all->k->view, name) &&
+           !has_left(all, s, above->target, place->source, name);
 }
 
 /* Images move their VOLUME up when they change where the data is, as PostgreSQL 18 has. */
@@ -238,7 +261,7 @@ static void check_new_volumes(struct losses *all, struct loss l)
         if (!sw_container_path_contains(path, l.target) ||
             sw_container_path_equal(path, l.target) ||
             !source_is_unnamed(source_mount_at(s->spec, path)) ||
-            claim_at(all->now, s->spec->annotations->name, path) != nullptr ||
+            losses_claim_at(all->now, s->spec->annotations->name, path) != nullptr ||
             (place = place_at(all, s, nullptr, path)) == nullptr)
             continue;
         l.data = claim_data(all->k->view, l.claim, 0);
@@ -250,6 +273,71 @@ static void check_new_volumes(struct losses *all, struct loss l)
         losses_add(all, l);
         return;
     }
+}
+
+/* Return: the present claim of @service whose mount has the files at @path; or NULL. */
+static const Swarm__V1__StackClaim *claim_above(const struct losses *all, const char *service,
+                                                const char *path)
+{
+    const Swarm__V1__StackClaim *found = nullptr;
+
+    for (size_t i = 0; i < all->now->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = all->now->claims[i];
+
+        if (c->state != CLAIM_STATE(LEFT) && strcmp(c->service, service) == 0 &&
+            sw_container_path_contains(c->target, path) &&
+            (found == nullptr || sw_container_path_contains(found->target, c->target)))
+            found = c;
+    }
+    return found;
+}
+
+/* Return: true if it has added a loss, because @path is a new place for data inside that of @l. */
+static bool check_place_inside(struct losses *all, struct loss l, const char *path)
+{
+    const struct check_service *s = l.service;
+    const Swarm__V1__Mount *m = source_mount_at(s->spec, path);
+    const size_t n = all->more->n_claims;
+    const Swarm__V1__StackClaim *place;
+    SW_CLEANUP(sw_free_ptr) char *name = nullptr;
+
+    if (!sw_container_path_contains(l.target, path) || sw_container_path_equal(l.target, path) ||
+        claim_above(all, l.claim->service, path) != l.claim || losses_has_project_files(s, m) ||
+        (s->stored != nullptr &&
+         (m != nullptr ? source_mount_at(s->stored->s->spec, path) != nullptr
+                       : check_has_same_image(s->spec, s->stored->s->spec))))
+        return false;
+    claims_add_path(all->more, all->k->view, s->spec, path);
+    l.data = claim_data(all->k->view, l.claim, 0);
+    if (all->more->n_claims == n || l.data.node == 0)
+        return false;
+    place = all->more->claims[n];
+    /* As for an upload, it is a directory of the same volume. */
+    if (m != nullptr && l.claim->mount != nullptr && strcmp(place->source, l.claim->source) == 0 &&
+        strcmp(m->volume_subpath, l.claim->mount->volume_subpath) != 0)
+        return false;
+    name = source_in_slot(place->source, SW_MAX(l.data.slot, check_first_slot(s->spec)));
+    if (losses_has_files(all, place, SW_MAX(l.data.slot, check_first_slot(s->spec))) &&
+        !has_left(all, s, path, place->source, name))
+        return false;
+    l.kind = LOSS_HIDDEN;
+    l.target = path;
+    l.source = place->source;
+    losses_add(all, l);
+    return true;
+}
+
+/* The leader does not know in which directories a task has written. For the files of a project, the client asks the node. */
+static void check_places_inside(struct losses *all, struct loss l)
+{
+    const struct check_service *s = l.service;
+    const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    bool is_done = losses_has_project_files(s, source_mount_at(s->spec, l.target));
+
+    for (size_t i = 0; !is_done && i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++)
+        is_done = check_place_inside(all, l, c->mounts[i]->target);
+    for (size_t i = 0; !is_done && i < s->facts->image_volumes.n; i++)
+        is_done = check_place_inside(all, l, s->facts->image_volumes.v[i]);
 }
 
 static void check_claim(struct losses *all, const struct check_service *s,
@@ -278,11 +366,13 @@ static void check_claim(struct losses *all, const struct check_service *s,
     }
     if (all->n == n && all->stack != nullptr)
         check_new_volumes(all, l);
+    if (all->n == n && all->stack != nullptr)
+        check_places_inside(all, l);
 }
 
 /* ---- a name whose data was passed on --------------------------------------------------------- */
 
-static bool is_data_of_alias(const Swarm__V1__StackClaims *claims, const char *source)
+bool losses_is_data_of_alias(const Swarm__V1__StackClaims *claims, const char *source)
 {
     for (size_t i = 0; i < claims->n_aliases; i++) {
         if (strcmp(claims->aliases[i]->source, source) == 0)
@@ -297,7 +387,8 @@ static const Swarm__V1__StackClaim *find_rival(const struct losses *all,
 {
     const struct view *v = all->k->view;
 
-    for (size_t i = 0; is_data_of_alias(all->now, place->source) && i < all->next->n_claims; i++) {
+    for (size_t i = 0; losses_is_data_of_alias(all->now, place->source) && i < all->next->n_claims;
+         i++) {
         const Swarm__V1__StackClaim *c = all->next->claims[i];
         SW_CLEANUP(sw_free_ptr) char *its = nullptr;
 
@@ -313,7 +404,7 @@ static const Swarm__V1__StackClaim *find_rival(const struct losses *all,
         const Swarm__V1__Annotations *a = all->k->services[i].spec->annotations;
         const Swarm__V1__StackClaims *its = claims_stored(v, stack_name_of(a));
 
-        if (is_data_of_alias(its, place->source) &&
+        if (losses_is_data_of_alias(its, place->source) &&
             claims_find(its, a->name, place->source, CLAIM_STATE(MOUNTED)) != nullptr)
             return claims_find(its, a->name, place->source, CLAIM_STATE(MOUNTED));
     }

@@ -16,6 +16,8 @@ enum loss_kind : uint8_t {
     LOSS_NOTHING,  /* nothing that keeps data is mounted there */
     LOSS_OLDER,    /* it has data that was left before */
     LOSS_COVERED,  /* it is a new VOLUME above the data */
+    LOSS_HIDDEN,   /* it is a new mount or VOLUME inside the data, where files may be */
+    LOSS_SECRET,   /* it has the data, but not a generated secret with which that was written */
     LOSS_TAKEN,    /* it has the data, but another service has that under another name */
 };
 
@@ -27,9 +29,10 @@ struct loss {
     const char *source; /* of the place; NULL with LOSS_NOTHING */
     const Swarm__V1__StackClaim *claim;
     struct claim_data data; /* of @claim */
-    const char *stack; /* that has @claim, if it is another one; "": none has, as for an import */
-    bool is_certain;   /* the place has the same name as the data, apart from that of the stack */
-    bool has_no_place; /* only @claim, @data and @stack are set: it would be left as well */
+    const char *stack;  /* that has @claim, if it is another one; "": none has, as for an import */
+    const char *secret; /* with LOSS_SECRET: its name in this stack */
+    bool is_certain;    /* the place has the same name as the data, apart from that of the stack */
+    bool has_no_place;  /* only @claim, @data and @stack are set: it would be left as well */
 };
 
 struct losses {
@@ -46,6 +49,13 @@ struct losses {
 void losses_add(struct losses *all, struct loss l);
 /** losses_has_files() - true if the source of @place has data in @slot, or a user has prepared it. */
 bool losses_has_files(const struct losses *all, const Swarm__V1__StackClaim *place, uint64_t slot);
+/** losses_claim_at() - the claim of @service at @target that is not left. Borrowed; or NULL. */
+const Swarm__V1__StackClaim *losses_claim_at(const Swarm__V1__StackClaims *claims,
+                                             const char *service, const char *target);
+/** losses_is_data_of_alias() - true if a name in the stack of @claims stands for @source. */
+bool losses_is_data_of_alias(const Swarm__V1__StackClaims *claims, const char *source);
+/** losses_has_project_files() - true if @m, which may be NULL, is a relative mount of @s for which files were sent. */
+bool losses_has_project_files(const struct check_service *s, const Swarm__V1__Mount *m);
 /** losses_is_mounted_by() - true if @spec has a mount of @source, even a read-only one, or a slot volume with that name. */
 bool losses_is_mounted_by(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                           const char *source);

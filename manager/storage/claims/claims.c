@@ -35,6 +35,20 @@ Swarm__V1__StackClaim *claims_find(const Swarm__V1__StackClaims *all, const char
     return nullptr;
 }
 
+Swarm__V1__StackClaim *claims_find_at(const Swarm__V1__StackClaims *all, const char *service,
+                                      const char *target, const char *source,
+                                      Swarm__V1__StackClaim__State state)
+{
+    for (size_t i = 0; i < all->n_claims; i++) {
+        Swarm__V1__StackClaim *c = all->claims[i];
+
+        if (c->state == state && strcmp(c->source, source) == 0 &&
+            strcmp(c->service, service) == 0 && sw_container_path_equal(c->target, target))
+            return c;
+    }
+    return nullptr;
+}
+
 struct claim_data claim_data(const struct view *v, const Swarm__V1__StackClaim *c, uint64_t slot)
 {
     const uint64_t last = strstr(c->source, SOURCE_SLOT) != nullptr ? SOURCE_SLOTS_MAX : slot;
@@ -171,12 +185,13 @@ static void merge_claim(struct merge *m, const Swarm__V1__StackClaim *was)
     Swarm__V1__StackClaim *c = sw_strmap_get(&m->mounted, was->source);
     const bool has_successor = c != nullptr;
 
-    if (c != nullptr && strcmp(c->service, was->service) != 0)
-        c = claims_find(m->next, was->service, was->source, CLAIM_STATE(MOUNTED));
+    if (c != nullptr &&
+        (strcmp(c->service, was->service) != 0 || !sw_container_path_equal(c->target, was->target)))
+        c = claims_find_at(m->next, was->service, was->target, was->source, CLAIM_STATE(MOUNTED));
     if (c == nullptr) {
         if (state == CLAIM_STATE(ORPHANED)
                 ? has_successor
-                : claims_find(m->next, was->service, was->source, state) != nullptr)
+                : claims_find_at(m->next, was->service, was->target, was->source, state) != nullptr)
             return;
         /* An orphaned claim without data still says that its place is not new. */
         if (state == CLAIM_STATE(LEFT) && !source_is_known(m->view, was->source))
@@ -259,24 +274,54 @@ void claims_write(const struct view *v, const char *stack, Swarm__V1__StackClaim
 
 static bool has_taken(const Swarm__V1__StackClaims *all, const char *source)
 {
-    for (size_t i = 0; i < all->n_aliases; i++) {
-        if (strcmp(all->aliases[i]->source, source) == 0)
-            return claims_find(all, nullptr, source, CLAIM_STATE(MOUNTED)) != nullptr;
+    return claims_find(all, nullptr, source, CLAIM_STATE(MOUNTED)) != nullptr;
+}
+
+/* The services of @stack must not return unasked to what they had left under the stack's former name. */
+static void inherit_left(Swarm__V1__StackClaims *all, const char *stack,
+                         const Swarm__V1__StackClaims *removed, const char *former)
+{
+    for (size_t i = 0; i < removed->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = removed->claims[i];
+        const char *part = claims_own_part(former, c->service);
+        SW_CLEANUP(sw_free_ptr) char *service = nullptr;
+        Swarm__V1__StackClaim *own;
+
+        /* Only a name without the prefix of the former stack can be in the files of this one. */
+        if (c->state != CLAIM_STATE(LEFT) || part == nullptr ||
+            (claims_own_part(former, c->source) != nullptr && !has_taken(all, c->source)))
+            continue;
+        service = sw_asprintf("%s%s", stack, part);
+        if (claims_find_at(all, service, c->target, c->source, CLAIM_STATE(LEFT)) != nullptr ||
+            claims_find_at(all, service, c->target, c->source, CLAIM_STATE(MOUNTED)) != nullptr)
+            continue;
+        own = pb_clone(c);
+        pb_set_string(&own->service, service);
+        pb_add(&all->n_claims, &all->claims, own);
+    }
+}
+
+static bool takes_any(const Swarm__V1__StackClaims *all, const Swarm__V1__StackClaims *removed)
+{
+    for (size_t i = 0; i < removed->n_claims; i++) {
+        if (has_taken(all, removed->claims[i]->source))
+            return true;
     }
     return false;
 }
 
 /* Until a service has the data, the removed stack keeps its claim, because the user may never deploy the new one. */
-static void end_passed_claims(const struct view *v, const char *stack,
-                              const Swarm__V1__StackClaims *all, struct txn *x)
+static void end_passed_claims(const struct view *v, const char *stack, Swarm__V1__StackClaims *all,
+                              struct txn *x)
 {
     resource_each(r, v, RESOURCE_STACK_CLAIMS)
     {
         const Swarm__V1__StackClaims *other = claims_stored(v, r->name);
         SW_CLEANUP(pb_free_ptr) Swarm__V1__StackClaims *edit = nullptr;
 
-        if (other->removed_ns == 0 || strcmp(r->name, stack) == 0)
+        if (other->removed_ns == 0 || strcmp(r->name, stack) == 0 || !takes_any(all, other))
             continue;
+        inherit_left(all, stack, other, r->name);
         edit = pb_clone(other);
         edit->n_claims = 0;
         for (size_t i = 0; i < other->n_claims; i++) {
@@ -285,8 +330,7 @@ static void end_passed_claims(const struct view *v, const char *stack,
             else
                 edit->claims[edit->n_claims++] = edit->claims[i];
         }
-        if (edit->n_claims < other->n_claims)
-            claims_write(v, r->name, edit, x);
+        claims_write(v, r->name, edit, x);
     }
 }
 
@@ -294,7 +338,6 @@ void claims_update(const struct view *v, const char *stack, int64_t now_ns, stru
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__StackClaims *all = claims_now(v, stack, now_ns);
 
-    if (all->n_aliases > 0)
-        end_passed_claims(v, stack, all, x);
+    end_passed_claims(v, stack, all, x);
     claims_write(v, stack, all, x);
 }

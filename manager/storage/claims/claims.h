@@ -13,7 +13,7 @@ Swarm__V1__StackClaims *claims_now(const struct view *v, const char *stack, int6
 /** claims_write() - add to @x what makes @all the record of @stack, if anything. One that is too large loses its last claims. */
 void claims_write(const struct view *v, const char *stack, Swarm__V1__StackClaims *all,
                   struct txn *x);
-/** claims_update() - claims_write() for claims_now(). It also ends the claims of removed stacks that were passed on to this one. */
+/** claims_update() - claims_write() for claims_now(). It also ends the claims of removed stacks on data that this one has now. */
 void claims_update(const struct view *v, const char *stack, int64_t now_ns, struct txn *x);
 
 /** claims_add_service() - append a claim for each writable mount of @spec that can hold data, and for each VOLUME that
@@ -26,6 +26,11 @@ void claims_add_path(Swarm__V1__StackClaims *all, const struct view *v,
 /** claims_find() - the first claim on @source in @state, of @service unless that is NULL. Borrowed; or NULL. */
 Swarm__V1__StackClaim *claims_find(const Swarm__V1__StackClaims *all, const char *service,
                                    const char *source, Swarm__V1__StackClaim__State state);
+
+/** claims_find_at() - likewise at the path @target, and always of @service. */
+Swarm__V1__StackClaim *claims_find_at(const Swarm__V1__StackClaims *all, const char *service,
+                                      const char *target, const char *source,
+                                      Swarm__V1__StackClaim__State state);
 
 /** claims_need_alias() - true if @all, from claims_now(), has a mounted claim, or either name of @a is known. */
 bool claims_need_alias(const struct view *v, const Swarm__V1__StackClaims *all,

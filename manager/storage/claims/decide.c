@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/rules/service/container_path.h"
 #include "manager/storage/claims/alias.h"
 #include "manager/view/stack/stack.h"
 #include "manager/volume/folder.h"
@@ -36,6 +37,14 @@ static int check_source(const char *source, struct sw_err *err)
                : sw_err_set(err, SW_E_INVALID,
                             "\"%.100s\" is neither the name of a volume nor an absolute path",
                             source);
+}
+
+/* Whether @service and @target are among those that a word names. An empty part of the word stands for all. */
+static bool is_named(const char *named_service, const char *named_target, const char *service,
+                     const char *target)
+{
+    return (*named_service == '\0' || strcmp(named_service, service) == 0) &&
+           (*named_target == '\0' || sw_container_path_equal(named_target, target));
 }
 
 static void remove_alias(Swarm__V1__StackClaims *all, size_t i)
@@ -156,8 +165,10 @@ int claims_pass(struct claims_decision *d, const char *data, const char *place, 
                           ALIASES_MAX);
     /* The later decision counts. */
     for (size_t i = 0; i < all->n_claims; i++) {
-        if (strcmp(all->claims[i]->source, data) == 0)
-            all->claims[i]->is_released = false;
+        Swarm__V1__StackClaim *c = all->claims[i];
+
+        if (strcmp(c->source, data) == 0 && is_named(a->service, a->target, c->service, c->target))
+            c->is_released = false;
     }
     pb_add(&all->n_aliases, &all->aliases, sw_steal(a));
     return 0;
@@ -169,21 +180,25 @@ int claims_release(struct claims_decision *d, const char *what, struct sw_err *e
 {
     const Swarm__V1__Stack *stack = stack_find(d->view, d->stack);
     SW_CLEANUP(sw_free_ptr) char *service = take_service(&what);
+    const char *colon = *service != '\0' ? strstr(what, ":/") : nullptr;
+    const char *target = colon != nullptr ? colon + 1 : "";
+    SW_CLEANUP(sw_free_ptr)
+    char *data = sw_strndup(what, colon != nullptr ? (size_t)(colon - what) : strlen(what));
     Swarm__V1__StackClaims *all = d->all;
     Swarm__V1__StackClaim *declined;
     bool is_found = false;
 
-    if (check_source(what, err) < 0)
+    if (check_source(data, err) < 0)
         return err->code;
     for (size_t i = all->n_aliases; i-- > 0;) {
-        if (strcmp(all->aliases[i]->source, what) == 0 &&
-            (*service == '\0' || strcmp(all->aliases[i]->service, service) == 0))
+        if (strcmp(all->aliases[i]->source, data) == 0 &&
+            is_named(service, target, all->aliases[i]->service, all->aliases[i]->target))
             remove_alias(all, i);
     }
     for (size_t i = 0; i < all->n_claims; i++) {
         Swarm__V1__StackClaim *c = all->claims[i];
 
-        if (strcmp(c->source, what) != 0 || (*service != '\0' && strcmp(c->service, service) != 0))
+        if (strcmp(c->source, data) != 0 || !is_named(service, target, c->service, c->target))
             continue;
         is_found = true;
         c->is_released = c->state == CLAIM_STATE(MOUNTED);
@@ -194,7 +209,7 @@ int claims_release(struct claims_decision *d, const char *what, struct sw_err *e
         return 0;
     if (*service != '\0')
         return sw_err_set(err, SW_E_NOT_FOUND, "service %.64s has no data in %s %.100s", service,
-                          folder_noun(what), what);
+                          folder_noun(data), what);
     if (!source_is_known(d->view, what))
         return sw_err_set(err, SW_E_NOT_FOUND, "%s %.100s not found", folder_noun(what), what);
     declined = pb_new(&swarm__v1__stack_claim__descriptor);

@@ -21,7 +21,7 @@ void claims_decision_fini(struct claims_decision *d);
  * Return: 0; SW_E_INVALID; SW_E_NOT_FOUND unless claims_need_alias(); SW_E_CONFLICT if another stack has @data. */
 [[nodiscard]] int claims_pass(struct claims_decision *d, const char *data, const char *place,
                               struct sw_err *err);
-/** claims_release() - allow the next revision to leave @what, which is [SERVICE:]DATA, and forget the aliases for it.
+/** claims_release() - allow the next revision to leave @what, which is DATA or SERVICE:DATA[:PATH], and forget the aliases for it.
  * Return: 0; SW_E_INVALID; SW_E_NOT_FOUND. */
 [[nodiscard]] int claims_release(struct claims_decision *d, const char *what, struct sw_err *err);
 

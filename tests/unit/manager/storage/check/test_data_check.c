@@ -55,7 +55,7 @@ static const char *refusals(struct data_deploy d, Swarm__V1__Service **services,
     for (size_t i = 0; i < count; i++) {
         specs[i] = services[i]->spec;
         facts[i] = d.facts != nullptr ? d.facts[i] : facts[i];
-        facts[i].declared = aliases_apply(m.view, specs[i], false);
+        facts[i].declared = aliases_apply(m.view, specs[i], d.is_rollback);
     }
     d.facts = facts;
     d.view = m.view;
@@ -646,6 +646,61 @@ static void service_outside_a_stack_continues_with_a_copy(void **)
            "  To start empty, run: swarm volume create new-1 && swarm volume create new-2\n");
 }
 
+static void data_at_two_paths_is_released_at_one(void **)
+{
+    apply(with("s_db", "s_old"));
+    expect(request(at(with("s_db", "s_old"), "/moved")), "would start without its data at /data");
+    obey("To continue");
+    apply(at(with("s_db", "s_old"), "/moved"));
+    expect(request(at(with("s_db", "s_new"), "/moved")),
+           "swarm stack release s s_db:s_old:/moved\n");
+    obey("To start empty");
+    assert_string_equal(request(at(with("s_db", "s_new"), "/moved")), "");
+    assert_string_equal(source_for(at(with("s_db", "s_new"), "/moved")), "s_old");
+}
+
+static void return_to_older_data_is_refused_while_it_is_mounted_elsewhere(void **)
+{
+    apply(with("s_db", "s_old"));
+    apply(also(with("s_db", "s_new"), "s_old"));
+    expect(request(also(with("s_db", "s_old"), "s_old")), "would return to the older data");
+}
+
+static const char *roll_back(Swarm__V1__Service *s)
+{
+    return refusals((struct data_deploy){ .scope = DATA_DEPLOY_WHOLE, .is_rollback = true }, &s, 1);
+}
+
+static void rollback_continues_with_the_data_after_an_earlier_claim(void **)
+{
+    apply(with("s_db", "s_first"));
+    expect(request(with("s_db", "s_second")), "would start");
+    obey("To continue");
+    apply(with("s_db", "s_third"));
+    expect(roll_back(with("s_db", "s_first")), "would return to the older data");
+    obey("To continue");
+    assert_string_equal(roll_back(with("s_db", "s_first")), "");
+}
+
+static void new_place_inside_written_data_is_refused(void **)
+{
+    apply(with("s_db", "s_data"));
+    assert_string_equal(
+        request(at(also(with("s_db", "s_data"), "s_inner"), "/data/17")),
+        "service s_db would get volume s_inner at /data/17, which hides what it may have written "
+        "there, while its data is in volume s_data on n0\n"
+        "  To continue with the data, leave out that mount, or use an image without that VOLUME\n"
+        "  To start empty at /data/17, and keep the rest, run: swarm stack release s "
+        "s_db:s_data\n");
+    expect(with_image("", imaged(with("s_db", "s_data"), "db:17"), "/data/17"), "which hides");
+    assert_string_equal(request(reading(at(also(with("s_db", "s_data"), "s_inner"), "/data/17"))),
+                        "");
+    assert_string_equal(request(at(also(with("s_db", "s_data"), "s_inner"), "/data2")), "");
+    expect(request(at(also(with("s_db", "s_data"), "s_inner"), "/data/17")), "which hides");
+    obey("To start empty");
+    assert_string_equal(request(at(also(with("s_db", "s_data"), "s_inner"), "/data/17")), "");
+}
+
 static enum data_project project_is(const void *project, const char *)
 {
     return *(const enum data_project *)project;
@@ -657,6 +712,40 @@ static const char *deploy_from(enum data_project project, Swarm__V1__Service *s)
                                           .project_of = project_is,
                                           .arg = &project },
                     &s, 1);
+}
+
+static void renamed_stack_is_asked_about_a_mount_that_only_an_alias_gave(void **)
+{
+    apply(with("old_db", "fixed"));
+    expect(request(without_mount("old_db")), "would start without");
+    obey("To continue");
+    apply(without_mount("old_db"));
+    remove_service("old", "old_db");
+    expect(deploy_from(DATA_PROJECT_SAME, at(with("new_db", "fixed"), "/moved")),
+           "service new_db would start without its data at /data");
+    obey("To continue");
+    assert_string_equal(deploy_from(DATA_PROJECT_SAME, at(with("new_db", "fixed"), "/moved")), "");
+}
+
+static void renamed_stack_does_not_return_to_data_that_it_has_left(void **)
+{
+    apply(with("old_db", "first"));
+    apply(with("old_db", "second"));
+    remove_service("old", "old_db");
+    apply(with("new_db", "second"));
+    assert_null(
+        claims_find(claims_stored(m.view, "old"), nullptr, "second", CLAIM_STATE(ORPHANED)));
+    expect(request(with("new_db", "first")), "would return to the older data");
+}
+
+static void declined_data_counts_as_left(void **)
+{
+    apply(with("old_db", "first"));
+    remove_service("old", "old_db");
+    expect(deploy_from(DATA_PROJECT_SAME, with("new_db", "second")), "the removed stack old");
+    obey("To start empty");
+    apply(with("new_db", "second"));
+    expect(request(with("new_db", "first")), "would return to the older data");
 }
 
 static void renamed_stack_is_refused_also_beside_staging(void **)
@@ -1365,6 +1454,13 @@ int main(void)
         T(volume_that_a_user_has_created_ends_the_refusal),
         T(return_to_data_that_was_left_is_refused),
         T(release_counts_once_and_only_for_its_service),
+        T(data_at_two_paths_is_released_at_one),
+        T(return_to_older_data_is_refused_while_it_is_mounted_elsewhere),
+        T(rollback_continues_with_the_data_after_an_earlier_claim),
+        T(new_place_inside_written_data_is_refused),
+        T(renamed_stack_is_asked_about_a_mount_that_only_an_alias_gave),
+        T(renamed_stack_does_not_return_to_data_that_it_has_left),
+        T(declined_data_counts_as_left),
         T(switch_to_other_data_and_removal_with_the_data_are_accepted),
         T(lost_or_moved_mount_is_refused_and_can_be_kept),
         T(data_that_is_unwritten_or_disposable_refuses_nothing),
