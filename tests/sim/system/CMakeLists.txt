@@ -1,6 +1,6 @@
 # The simulator of the whole system. It defines the functions of libuv, libraft's disk and agent/container that it
 # replaces; the others are redirected with --wrap.
-file(GLOB sources CONFIGURE_DEPENDS *.c combination/*.c mounts/*.c stack/*.c volume/*.c ${CMAKE_SOURCE_DIR}/agent/cluster/session/*.c)
+file(GLOB sources CONFIGURE_DEPENDS *.c combination/*.c driven/*.c mounts/*.c stack/*.c volume/*.c ${CMAKE_SOURCE_DIR}/agent/cluster/session/*.c)
 add_executable(sim_system ${sources} ${CMAKE_SOURCE_DIR}/tests/unit/manager/state/consensus/memdisk.c
                ${CMAKE_SOURCE_DIR}/agent/cluster/member/join.c ${CMAKE_SOURCE_DIR}/agent/cluster/member/role.c)
 target_link_libraries(sim_system PRIVATE sim_oracle sim_history manager_daemon agent_worker agent_net agent_volume swarm_version)
@@ -37,6 +37,9 @@ else()
     sim_system_test(sim_system_mounts --mounts --seeds 6)
     sim_system_test(sim_system_combinations --combinations --seeds 6)
     sim_system_test(sim_system_replay --seed 31 --seeds 1 --replay)
+    add_dependencies(sim_system swarm)
+    add_test(NAME sim_life COMMAND ${CMAKE_SOURCE_DIR}/tests/life/run --seed 1 --seeds 8)
+    set_tests_properties(sim_life PROPERTIES TIMEOUT 1200 LABELS sim COST 30 ENVIRONMENT SWARM_BIN=${CMAKE_BINARY_DIR}/bin)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS seeds.txt)
     file(STRINGS seeds.txt lines REGEX "^[0-9]")
     foreach(line ${lines})

@@ -20,6 +20,7 @@
 #include "tests/sim/system/backups.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/data_plane.h"
+#include "tests/sim/system/driven/mounts.h"
 #include "tests/sim/system/https.h"
 #include "tests/sim/system/loops.h"
 #include "tests/sim/system/recovery.h"
@@ -83,6 +84,7 @@ Swarm__V1__NodeDescription *agent_describe(void *node)
         add_plugin(d, "Volume", VOLUME_PLUGIN ":latest");
     copies_describe(n, d);
     tasks_describe(n, d);
+    driven_describe(n, d);
     if (n->host.index % 3 != 0)
         (void)pb_add(&d->n_images, &d->images, sw_strdup("base:latest"));
     if (n->identity != NULL)
@@ -443,7 +445,8 @@ static void agent_main(void *arg)
                                       .check_claim = copies_check_claim,
                                       .store_claim = copies_store_claim,
                                       .await_token = copies_await_token,
-                                      .find_written = tasks_find_written,
+                                      .find_written = cluster.plan.driven ? driven_find_written
+                                                                          : tasks_find_written,
                                       .arg = n };
     struct sw_err err;
 

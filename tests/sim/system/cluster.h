@@ -51,6 +51,7 @@ struct plan {
     bool volumes;         /* the scenario of volume/ */
     bool mounts;          /* the scenario of mounts/, which also sets @volumes */
     bool combinations;    /* the scenario of combination/ */
+    bool driven;          /* the scenario of driven/, which also sets @volumes */
 };
 
 struct node {

@@ -19,6 +19,7 @@
 #include "tests/sim/system/autoscale.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/combination/load.h"
+#include "tests/sim/system/driven/mounts.h"
 #include "tests/sim/system/stack/files.h"
 #include "tests/sim/system/volume/tasks.h"
 #include "tests/sim/system/wrap.h"
@@ -132,6 +133,8 @@ static void create(struct ctr *c)
         answer(c, CTR_PREPARE, err.code);
         return;
     }
+    if (cluster.plan.driven)
+        driven_create(c->table->node, c->arg, c->spec->container);
     if (c->id[0] == '\0') {
         (void)snprintf(c->id, sizeof(c->id), "%032x%032x", c->table->node->host.index,
                        ++c->table->created);
@@ -280,6 +283,7 @@ static void on_started(void *arg)
     exclusive_check_start(c->table->node, c->spec);
     exclusive_slots_check_start(c->table->node, c->spec, c->lease_end != NULL);
     tasks_start(c->table->node, c->arg);
+    driven_start(c->table->node, c->arg);
     cluster.count.containers++;
     c->stage = CTR_RUNNING;
     c->exit = (struct container_exit){ .started_ns = host_wall_ns(sim.current->host) };
@@ -505,7 +509,8 @@ bool containers_mount(const struct ctr_table *t, const char *name)
 
         if (c->stage != CTR_CREATING && c->stage != CTR_PREPARED && c->stage != CTR_RUNNING)
             continue;
-        if (tasks_has_slot_volume(t->node, c->task, name))
+        if (tasks_has_slot_volume(t->node, c->task, name) ||
+            driven_has_volume(t->node, c->task, name))
             return true;
         for (size_t i = 0; i < c->spec->container->n_mounts; i++) {
             if (strcmp(c->spec->container->mounts[i]->source, name) == 0)

@@ -47,7 +47,7 @@ static const char usage[] =
     "usage: sim_system [--seed N] [--seeds COUNT] [--replay] [--keep-going] [--summary] [-v]\n"
     "                  [--replaced-leader] [--cron] [--https] [--exclusive] [--volumes] "
     "[--combinations]\n"
-    "                  [--backups] [--loops] [--mounts] [--stacks]\n"
+    "                  [--backups] [--loops] [--mounts] [--stacks] [--driven]\n"
     "  --seed N        the first seed (default 1)\n"
     "  --seeds COUNT   how many consecutive seeds to run (default 1)\n"
     "  --replay        run each seed twice and compare the hashes of the traces\n"
@@ -63,6 +63,7 @@ static const char usage[] =
     "  --backups       run only scheduled backups, and check what the leader records\n"
     "  --loops         refuse the commits of each loop of the leader, and change the leader\n"
     "  --stacks        deploy and roll back a stack, and kill the leader meanwhile\n"
+    "  --driven        take commands from standard input, as tests/life/run sends them\n"
     "  --cron          run scheduled jobs instead of the random operator\n";
 
 static const struct scenario {
@@ -80,6 +81,7 @@ static const struct scenario {
     { "volumes", scenario_volumes },
     { "mounts", scenario_mounts },
     { "combinations", scenario_combinations },
+    { "driven", scenario_driven },
 };
 
 struct options {
@@ -185,14 +187,23 @@ static const struct scenario *find_scenario(const char *option)
 static bool parse_options(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        { "seed", required_argument, NULL, 's' },   { "seeds", required_argument, NULL, 'n' },
-        { "replay", no_argument, NULL, 'r' },       { "keep-going", no_argument, NULL, 'k' },
-        { "summary", no_argument, NULL, 'm' },      { "replaced-leader", no_argument, NULL, 'c' },
-        { "backups", no_argument, NULL, 'c' },      { "loops", no_argument, NULL, 'c' },
-        { "stacks", no_argument, NULL, 'c' },       { "cron", no_argument, NULL, 'c' },
-        { "https", no_argument, NULL, 'c' },        { "exclusive", no_argument, NULL, 'c' },
-        { "volumes", no_argument, NULL, 'c' },      { "mounts", no_argument, NULL, 'c' },
-        { "combinations", no_argument, NULL, 'c' }, { NULL, 0, NULL, 0 },
+        { "seed", required_argument, NULL, 's' },
+        { "seeds", required_argument, NULL, 'n' },
+        { "replay", no_argument, NULL, 'r' },
+        { "keep-going", no_argument, NULL, 'k' },
+        { "summary", no_argument, NULL, 'm' },
+        { "replaced-leader", no_argument, NULL, 'c' },
+        { "backups", no_argument, NULL, 'c' },
+        { "loops", no_argument, NULL, 'c' },
+        { "stacks", no_argument, NULL, 'c' },
+        { "cron", no_argument, NULL, 'c' },
+        { "https", no_argument, NULL, 'c' },
+        { "exclusive", no_argument, NULL, 'c' },
+        { "volumes", no_argument, NULL, 'c' },
+        { "mounts", no_argument, NULL, 'c' },
+        { "combinations", no_argument, NULL, 'c' },
+        { "driven", no_argument, NULL, 'c' },
+        { NULL, 0, NULL, 0 },
     };
     int index = 0;
     int c;

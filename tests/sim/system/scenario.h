@@ -26,6 +26,8 @@ void scenario_volumes(void);
 void scenario_mounts(void);
 /** scenario_combinations() - the same for the combinations of settings of combination/. */
 void scenario_combinations(void);
+/** scenario_driven() - the same for the commands on standard input; see driven/. */
+void scenario_driven(void);
 
 /** scenario_choose_plan() - choose cluster.plan and the settings of the network at random. */
 void scenario_choose_plan(void);

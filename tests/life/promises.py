@@ -1,0 +1,277 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The oracle. It knows the files, the output of the commands and the rows in the containers."""
+import itertools
+from dataclasses import dataclass, field
+
+from life.cluster import Container
+from life.project import IMAGES, PATHS, Kind, Project, Service, Source, covers
+from life.refusals import Refusal, names
+
+
+class Broken(AssertionError):
+    """The product has broken a promise. kind is equal for failures that have the same symptom."""
+
+    def __init__(self, kind: str, text: str) -> None:
+        super().__init__(f"{kind}: {text}")
+        self.kind = kind
+
+
+@dataclass(frozen=True)
+class Key:
+    """One database."""
+    service: str  # Service.id
+    replica: int  # from 0
+    path: str
+
+
+@dataclass(frozen=True)
+class Layout:
+    """A service as part of a stack."""
+    service: Service
+    stack: str
+    suffix: str
+
+    def places(self) -> dict[str, str]:
+        """By target, a name for each mount of the file. Equal names mean the same volume or folder."""
+        result = {}
+        for target, source in self.service.mounts:
+            if source.kind is Kind.NO_SOURCE:
+                result[target] = self.own_place(target)
+            elif source.kind in (Kind.VOLUME, Kind.RELATIVE):
+                result[target] = f"{self.stack} {source.name}"
+            else:
+                result[target] = source.name + self.suffix * source.has_suffix
+        return result
+
+    def own_place(self, target: str) -> str:
+        return f"{self.stack} {self.service.name} {target}"
+
+    def all_places(self) -> dict[str, str]:
+        """With the VOLUMEs of the image."""
+        return {**{target: self.own_place(target) for target in IMAGES[self.service.image]}, **self.places()}
+
+    def place_at(self, mount_point: str) -> str:
+        return self.places().get(mount_point, self.own_place(mount_point))
+
+    def above(self, path: str) -> dict[str, str]:
+        return {target: place for target, place in self.all_places().items() if covers(target, path)}
+
+
+@dataclass
+class Database:
+    """What the user last saw at a path. The first row identifies the data."""
+    layout: Layout
+    mount_point: str | None  # None: the path is in the container's own file system, so nothing is written there
+    rows: list[str]
+    password: str
+    may_start_empty: bool = False  # the user has pasted a command that says so
+    must_continue: bool = False    # likewise
+    may_get_new_password: bool = False
+    is_emptied: bool = False       # such a command has not waited for a deploy
+    was_absent: bool = False       # it was removed or scaled away since
+
+
+@dataclass
+class Stack:
+    """Production, or one staging stack. It stays the same when it is removed, and deployed under another name."""
+    label: str  # each of its rows begins with that
+    name: str
+    suffix: str = ""
+    project: Project | None = None  # what it runs, or ran before its removal
+    deployed_as: str = ""           # the name that it had then
+    is_running: bool = False
+    has_decisions: bool = False     # the user has obeyed a refusal since the last deploy
+    revisions: dict[int, Project] = field(default_factory=dict)
+    databases: dict[Key, Database] = field(default_factory=dict)
+    left: dict[Key, set[str]] = field(default_factory=dict)  # the data that each has had before
+    data: set[str] = field(default_factory=set)              # all that it has written
+    written: set[str] = field(default_factory=set)           # the places that have had rows
+    mounted: set[str] = field(default_factory=set)           # the places that it has ever had
+
+    def layouts(self, project: Project, name: str | None = None) -> dict[str, Layout]:
+        return {s.id: Layout(s, name or self.name, self.suffix) for s in project.services}
+
+    def places(self, project: Project) -> set[str]:
+        return {place for layout in self.layouts(project).values() for place in layout.all_places().values()}
+
+
+# ---- promise 1: after exit 0, each service has the rows that it had, unless a command said otherwise ----
+
+def look(layout: Layout, container: Container, path: str) -> Database:
+    mount_point = max((m for m in container.mount_points() if m != "/" and covers(m, path)), key=len, default=None)
+    declared = max(layout.above(path), key=len, default=None)
+    if declared is not None and (mount_point is None or len(mount_point) < len(declared)):
+        raise Broken("mount missing", f"{layout.service.name} has no mount at {declared}")
+    return Database(layout, mount_point, container.rows(path) if mount_point else [], container.password())
+
+
+def note_decision(stack: Stack, project: Project, refusal: Refusal, continues: bool, output: str) -> None:
+    """The user has pasted a command of this refusal of project, which has printed output."""
+    ids = {s.name: s.id for p in (project, stack.project) if p for s in p.services}
+    statements = refusal.statements()
+
+    def source_at(service: str, target: str) -> Source | None:
+        return next((dict(s.mounts).get(target) for s in project.services if s.name == service), None)
+
+    def is_only_data(key: Key) -> bool:
+        """Otherwise the refusal may offer the other data of a renamed service for this path."""
+        return not any(db.rows and k.service == key.service and k.path != key.path for k, db in stack.databases.items())
+
+    for key, db in stack.databases.items():
+        if refusal.is_about_secrets:
+            db.may_get_new_password |= not continues
+        elif not statements and not continues:  # "volume use --empty" takes effect at once
+            if any(names(output, name) for name, id in ids.items() if id == key.service):
+                db.may_start_empty = db.is_emptied = True
+        for said in statements:
+            gets_it = ids.get(said.service) == key.service and covers(said.path, key.path)
+            # For a removed stack, one line stands for all services that have the new volume.
+            gets_it |= bool(refusal.removed_stack) and source_at(said.service, said.path) in [
+                source for s in project.services if s.id == key.service for t, source in s.mounts
+                if covers(t, key.path) and source.kind is not Kind.NO_SOURCE]
+            has_it = ids.get(said.owner) == key.service
+            is_paired = has_it and (said.owner == said.service or (said.path == db.mount_point and is_only_data(key)))
+            if continues and gets_it and (is_paired or (not said.owner and project == stack.project)):
+                db.must_continue = True
+            elif gets_it or (has_it and said.owner != said.service and not (continues and db.must_continue)):
+                db.may_start_empty = True
+    if refusal.removed_stack and not continues:  # its data is left as a whole, wherever it was mounted
+        left = {db.rows[0] for db in stack.databases.values() if db.rows and db.may_start_empty}
+        for db in stack.databases.values():
+            db.may_start_empty |= bool(db.rows) and db.rows[0] in left
+
+
+def has_rows(now: Database, before: Database) -> bool:
+    return now.rows[:len(before.rows)] == before.rows
+
+
+def may_differ(stack: Stack, key: Key, before: Database, now: Database, seen: dict[Key, Database]) -> bool:
+    """True if one of the documented exceptions allows it to lack the rows that it had."""
+    assert before.mount_point is not None
+    if before.may_start_empty:
+        return True
+    # A service that was removed comes back with other mounts, so it has not stayed.
+    if before.was_absent:
+        return before.layout.above(key.path) != now.layout.above(key.path)
+    if now.rows and now.rows[0] in stack.left.get(key, ()):
+        return False
+    # The file switches it to other existing data.
+    place = now.layout.place_at(now.mount_point) if now.mount_point else None
+    if place is not None and place != before.layout.place_at(before.mount_point) and not before.must_continue:
+        if place in stack.written or (now.rows and now.rows[0] in stack.data):
+            return True
+    # With a new name, it cannot be told from a service that replaces a removed one. That passes if it gets no empty
+    # place for data, or if another service still mounts the data.
+    if before.layout.service.name != now.layout.service.name and not before.must_continue:
+        former = before.layout.place_at(before.mount_point)
+        return now.mount_point is None or any(
+            has_rows(other, before) or former in other.layout.places().values() for other in seen.values())
+    return False
+
+
+def describe_loss(stack: Stack, key: Key, before: Database, now: Database) -> Broken:
+    old, new = before.layout, now.layout
+    if now.rows:
+        found = ("has lost rows" if now.rows[0] == before.rows[0] else
+                 "returns to old data" if now.rows[0] in stack.left.get(key, ()) else "has other data")
+    else:
+        found = "starts empty"
+    cause = ("the project was renamed" if old.stack != new.stack else
+             "it was renamed" if old.service.name != new.service.name else
+             "a mount was dropped or moved" if old.places().keys() - new.places().keys() else
+             "a mount was changed" if old.places() != new.places() else
+             "its image was changed" if old.service.image != new.service.image else "nothing was changed")
+    return Broken(f"a service {found} after {cause}",
+                  f"replica {key.replica + 1} of {new.stack}_{new.service.name} had {before.rows} in {key.path} as "
+                  f"{old.service}, and has {now.rows} as {new.service}")
+
+
+def check_rows(stack: Stack, project: Project, containers: dict[str, list[Container]], others: list[Stack]) -> None:
+    """Checks the containers of project, which are by Service.id, and remembers what they have."""
+    layouts = stack.layouts(project)
+    seen = {Key(id, i, path): look(layouts[id], container, path)
+            for id, replicas in containers.items() for i, container in enumerate(replicas) for path in PATHS}
+    for key, now in seen.items():
+        check_owner(stack, now, others)
+        before = stack.databases.get(key)
+        if before is None or not before.rows:
+            continue
+        if not has_rows(now, before):
+            if not may_differ(stack, key, before, now, seen):
+                raise describe_loss(stack, key, before, now)
+            stack.left.setdefault(key, set()).add(before.rows[0])
+        elif now.password != before.password and not (before.may_get_new_password or before.may_start_empty or
+                                                      before.was_absent):
+            raise Broken("data continues with another generated password",
+                         f"{stack.name}_{now.layout.service.name} has {now.rows} in {key.path}")
+    for key, before in stack.databases.items():
+        layout = layouts.get(key.service)
+        # A service that is scaled to 0 stays, unless it is renamed meanwhile.
+        if key not in seen and (layout is None or key.replica > 0 or layout.service.name != before.layout.service.name):
+            before.was_absent = True
+            before.may_start_empty |= stack.has_decisions
+    for key, now in seen.items():
+        if now.rows and now.mount_point is not None:
+            stack.left.get(key, set()).discard(now.rows[0])
+            stack.written.add(now.layout.place_at(now.mount_point))
+    stack.databases.update(seen)
+    stack.mounted |= stack.places(project)
+
+
+# ---- promise 2: no stack writes to another's data ----
+
+def check_owner(stack: Stack, now: Database, others: list[Stack]) -> None:
+    for other, row in itertools.product(others, now.rows):
+        if row.split()[0] == other.label:
+            raise Broken("a stack has another's data",
+                         f"{stack.name}_{now.layout.service.name} has the rows {now.rows} at {now.mount_point}")
+
+
+# ---- promise 3: an edit that touches no data is never refused ----
+
+def sharers(layouts: dict[str, Layout]) -> set[tuple[str, str]]:
+    """The pairs of services that have a mount in common. A service is paired with itself if its replicas have one."""
+    def sources(id: str) -> set[Source]:
+        return {source for _, source in layouts[id].service.mounts if source.kind is not Kind.NO_SOURCE}
+
+    return {(a, b) for a, b in itertools.product(layouts, repeat=2)
+            if sources(a) & sources(b) and (a != b or layouts[a].service.replicas > 1)}
+
+
+def changes_database(key: Key, before: Database, old: Layout, new: Layout) -> bool:
+    """True if the path has another mount now. An image that no longer declares a VOLUME changes nothing."""
+    def declared(layout: Layout) -> dict[str, str]:
+        return {target: place for target, place in layout.places().items() if covers(target, key.path)}
+
+    added = set(IMAGES[new.service.image]) - set(IMAGES[old.service.image]) - {before.mount_point, *new.places()}
+    return (declared(old) != declared(new) or any(covers(target, key.path) for target in added) or
+            (before.mount_point is not None and old.place_at(before.mount_point) != new.place_at(before.mount_point)))
+
+
+def touches_data(stack: Stack, project: Project, others: list[Stack], has_removed_data: bool) -> bool:
+    """True if a deploy of project may be refused. has_removed_data: a removed stack of the project has left data."""
+    if stack.has_decisions or any(stack.places(project) & other.mounted for other in others):
+        return True
+    if stack.project is None or stack.deployed_as != stack.name:
+        return has_removed_data
+    old, new = stack.layouts(stack.project), stack.layouts(project)
+    for key, before in stack.databases.items():
+        if (before.rows or stack.left.get(key)) and key.service in old and key.service in new:
+            if changes_database(key, before, old[key.service], new[key.service]):
+                return True
+
+    def mounts(layouts: dict[str, Layout]) -> set[tuple[str, str, str]]:
+        return {(id, *mount) for id, layout in layouts.items() for mount in layout.all_places().items()}
+
+    gained, lost = mounts(new) - mounts(old), mounts(old) - mounts(new)
+    if any(place in stack.written and target in new[id].places() for id, target, place in gained):
+        return True
+    if any(place in stack.written and id in new and target in old[id].places() for id, target, place in lost):
+        return True
+    # Services that begin to share a mount may have their data on different nodes.
+    if stack.data and sharers(new) - sharers(old):
+        return True
+    # A service is removed with its data, or renamed, while another gets a place for data.
+    removes_data = any(place in stack.written and place not in stack.places(project) for _, _, place in lost) or any(
+        before.rows and key.service in old and key.service not in new for key, before in stack.databases.items())
+    return removes_data and bool(gained)
