@@ -15,7 +15,6 @@ struct claims_loop {
     struct manager *m;
     struct sw_strs due; /* the stacks whose record may be outdated; sorted */
     bool needs_all;     /* so may that of any stack */
-    bool needs_former;  /* a volume is gone, on which a stack may still have a claim */
 };
 
 /* Return: true if the service has a stack. */
@@ -28,25 +27,24 @@ static bool note_service(struct claims_loop *l, const Swarm__V1__Service *s)
     return stack != nullptr;
 }
 
-static bool has_former(const Swarm__V1__StackClaims *all)
+/* Return: true if a stack is due because the volume or folder @name is gone. */
+static bool note_deletion(struct claims_loop *l, const char *name)
 {
-    return all->n_aliases > 0 ||
-           (all->n_claims > 0 && all->claims[all->n_claims - 1]->state != CLAIM_STATE(MOUNTED));
+    resource_each(r, l->m->view, RESOURCE_STACK_CLAIMS)
+    {
+        if (claims_depend_on(claims_stored(l->m->view, r->name), name))
+            sw_strs_insert(&l->due, r->name);
+    }
+    return l->due.n > 0;
 }
 
-static void find_due(struct claims_loop *l)
+static void note_all(struct claims_loop *l)
 {
     const struct view *v = l->m->view;
 
-    if (l->needs_all) {
-        view_each_service(s, v)(void) note_service(l, s->s);
-    }
-    resource_each(r, v, RESOURCE_STACK_CLAIMS)
-    {
-        if (l->needs_all || has_former(claims_stored(v, r->name)))
-            sw_strs_insert(&l->due, r->name);
-    }
-    l->needs_all = l->needs_former = false;
+    view_each_service(s, v)(void) note_service(l, s->s);
+    resource_each(r, v, RESOURCE_STACK_CLAIMS) sw_strs_insert(&l->due, r->name);
+    l->needs_all = false;
 }
 
 /* A stack stays due until a step has nothing to write for it. */
@@ -62,8 +60,8 @@ static int64_t step(void *arg, struct txn *x)
         l->needs_all = true;
         return LEADER_LOOP_NEVER;
     }
-    if (l->needs_all || l->needs_former)
-        find_due(l);
+    if (l->needs_all)
+        note_all(l);
     if (l->due.n == 0)
         return LEADER_LOOP_NEVER;
     stack = stack_find(v, l->due.v[l->due.n - 1]);
@@ -95,6 +93,7 @@ static bool on_change(void *arg, const struct view_change *c)
 {
     struct claims_loop *l = arg;
     const Swarm__V1__Resource *stack = resource_changed(c, RESOURCE_STACK);
+    const Swarm__V1__Resource *replicated = resource_changed(c, RESOURCE_REPLICATED_VOLUME);
     const Swarm__V1__Volume *volume = c->kind == VIEW_VOLUME ? c->after : nullptr;
 
     if (c->kind == VIEW_SERVICE)
@@ -109,10 +108,10 @@ static bool on_change(void *arg, const struct view_change *c)
 
         return note_service(l, s != nullptr ? s->s : nullptr);
     }
-    if (c->after == nullptr &&
-        (c->kind == VIEW_VOLUME || resource_changed(c, RESOURCE_REPLICATED_VOLUME) != nullptr) &&
-        resource_after(l->m->view, RESOURCE_STACK_CLAIMS, 0) != nullptr)
-        return l->needs_former = true;
+    if (c->after == nullptr && c->kind == VIEW_VOLUME)
+        return note_deletion(l, ((const Swarm__V1__Volume *)c->before)->name);
+    if (c->after == nullptr && replicated != nullptr)
+        return note_deletion(l, replicated->name);
     return c->kind == VIEW_CLUSTER && l->needs_all;
 }
 

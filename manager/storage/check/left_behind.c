@@ -8,6 +8,7 @@
 
 #include "common/base/array.h"
 #include "common/rules/service/container_path.h"
+#include "common/rules/service/volume_name.h"
 #include "manager/storage/check/losses.h"
 #include "manager/storage/claims/alias.h"
 #include "manager/view/each.h"
@@ -15,6 +16,7 @@
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/rename.h"
+#include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 
 /* What data and a place have in common. */
@@ -347,7 +349,7 @@ static bool find_loss(const struct pairing *p, const Swarm__V1__StackClaims *its
     l->source = place->source;
     /* The new stack lacks the aliases of the removed one, so the same files can now mean what the service had left. */
     return strcmp(place->source, l->claim->source) != 0 &&
-           (l->kind == LOSS_EMPTY || losses_is_data_of_alias(its, l->claim->source));
+           (l->kind == LOSS_EMPTY || alias_has_source(its, l->claim->source));
 }
 
 /* A service stays when its project is renamed. This finds the losses in which no data and empty place are a pair. */
@@ -465,7 +467,7 @@ static bool is_claimed(const struct view *v, const char *source)
 }
 
 /* Adds @volume, which is in no stack's claims, if it has the name of a place after another prefix or none.
- * @user: the removed service that has written it, or "" for an import. */
+ * @user: the removed service that has written it; its stack @p->owner if no more is known; or "" for an import. */
 static void add_unclaimed(struct pairing *p, const char *volume, const char *user)
 {
     const size_t len = strlen(volume);
@@ -483,7 +485,9 @@ static void add_unclaimed(struct pairing *p, const char *volume, const char *use
         else if (end == nullptr || strcmp(volume, end + 1) != 0)
             continue;
         if (*user != '\0' &&
-            (prefix == nullptr || !has_same_part(prefix, user, p->all->stack, to->claim->service)))
+            (prefix == nullptr ||
+             !(*p->owner != '\0' ? strcmp(prefix, p->owner) == 0
+                                 : has_same_part(prefix, user, p->all->stack, to->claim->service))))
             continue;
         source =
             sw_asprintf("%s%s", prefix != nullptr ? prefix : "", to->name + (prefix == nullptr));
@@ -497,6 +501,46 @@ static void add_unclaimed(struct pairing *p, const char *volume, const char *use
                        : pb_new(&swarm__v1__mount__descriptor);
         pb_add(&p->all->more->n_claims, &p->all->more->claims, c);
         add_left(p, p->all->more, c, MATCH_NAME, to->name);
+    }
+}
+
+/* Adds the replicated volumes that a removed service had at the VOLUMEs in its record @paths. */
+static void add_replicated_slots(struct pairing *p, const Swarm__V1__Volume *paths)
+{
+    const char *user = paths->name + 1;
+
+    for (size_t i = 0; i < paths->n_image_volumes; i++) {
+        SW_CLEANUP(sw_free_ptr) char *name = sw_slot_volume_name(user, paths->image_volumes[i], 1);
+        const Swarm__V1__Resource *r = resource_find(p->view, RESOURCE_REPLICATED_VOLUME, name);
+
+        if (r != nullptr && is_new_since(p, r->meta->created_ns) &&
+            view_by_name(p->view, VIEW_SERVICE, user) == nullptr)
+            add_unclaimed(p, name, user);
+    }
+}
+
+/* The record of a replicated volume names its stack, but not its users. */
+static void pair_unclaimed_replicated(struct pairing *p)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map seen = {};
+
+    replicated_volume_each(first, p->view)
+    {
+        const char *stack = source_replicated_stack(p->view, first->name);
+
+        if (stack == nullptr || sw_strmap_get(&p->running, stack) != nullptr ||
+            sw_strmap_get(&seen, stack) != nullptr || claims_stored(p->view, stack)->is_copy)
+            continue;
+        sw_strmap_set(&seen, stack, p);
+        p->owner = stack;
+        replicated_volume_each(r, p->view)
+        {
+            const char *its = source_replicated_stack(p->view, r->name);
+
+            if (its != nullptr && strcmp(its, stack) == 0 && is_new_since(p, r->meta->created_ns))
+                add_unclaimed(p, r->name, stack);
+        }
+        pair(p, MATCH_NAME);
     }
 }
 
@@ -525,8 +569,10 @@ static void pair_unclaimed(struct pairing *p)
                     add_unclaimed(p, record->name, copy->users[k]->service);
             }
         }
+        add_replicated_slots(p, record);
     }
     pair(p, MATCH_NAME);
+    pair_unclaimed_replicated(p);
 }
 
 void losses_find_left_behind(struct losses *all)

@@ -85,7 +85,7 @@ static char *place_word(const struct losses *all, const struct loss *l, bool is_
     SW_CLEANUP(sw_free_ptr) char *name = losses_declared_name(all, l->service, l->target);
 
     if (*name != '\0' && !is_for_one && !all->k->deploy->is_rollback &&
-        (l->kind != LOSS_OLDER || l->stack == nullptr) &&
+        !alias_has_source(all->now, name) && (l->kind != LOSS_OLDER || l->stack == nullptr) &&
         alias_find(all->now, service_of(l), l->target, name) == nullptr &&
         claims_find(all->now, nullptr, l->source, CLAIM_STATE(MOUNTED)) == nullptr)
         return sw_steal(name);

@@ -372,23 +372,13 @@ static void check_claim(struct losses *all, const struct check_service *s,
 
 /* ---- a name whose data was passed on --------------------------------------------------------- */
 
-bool losses_is_data_of_alias(const Swarm__V1__StackClaims *claims, const char *source)
-{
-    for (size_t i = 0; i < claims->n_aliases; i++) {
-        if (strcmp(claims->aliases[i]->source, source) == 0)
-            return true;
-    }
-    return false;
-}
-
 /* Return: the claim of another service that has the source of @place under another name than @name; or NULL. */
 static const Swarm__V1__StackClaim *find_rival(const struct losses *all,
                                                const Swarm__V1__StackClaim *place, const char *name)
 {
     const struct view *v = all->k->view;
 
-    for (size_t i = 0; losses_is_data_of_alias(all->now, place->source) && i < all->next->n_claims;
-         i++) {
+    for (size_t i = 0; alias_has_source(all->now, place->source) && i < all->next->n_claims; i++) {
         const Swarm__V1__StackClaim *c = all->next->claims[i];
         SW_CLEANUP(sw_free_ptr) char *its = nullptr;
 
@@ -404,7 +394,7 @@ static const Swarm__V1__StackClaim *find_rival(const struct losses *all,
         const Swarm__V1__Annotations *a = all->k->services[i].spec->annotations;
         const Swarm__V1__StackClaims *its = claims_stored(v, stack_name_of(a));
 
-        if (losses_is_data_of_alias(its, place->source) &&
+        if (alias_has_source(its, place->source) &&
             claims_find(its, a->name, place->source, CLAIM_STATE(MOUNTED)) != nullptr)
             return claims_find(its, a->name, place->source, CLAIM_STATE(MOUNTED));
     }

@@ -52,8 +52,6 @@ bool losses_has_files(const struct losses *all, const Swarm__V1__StackClaim *pla
 /** losses_claim_at() - the claim of @service at @target that is not left. Borrowed; or NULL. */
 const Swarm__V1__StackClaim *losses_claim_at(const Swarm__V1__StackClaims *claims,
                                              const char *service, const char *target);
-/** losses_is_data_of_alias() - true if a name in the stack of @claims stands for @source. */
-bool losses_is_data_of_alias(const Swarm__V1__StackClaims *claims, const char *source);
 /** losses_has_project_files() - true if @m, which may be NULL, is a relative mount of @s for which files were sent. */
 bool losses_has_project_files(const struct check_service *s, const Swarm__V1__Mount *m);
 /** losses_is_mounted_by() - true if @spec has a mount of @source, even a read-only one, or a slot volume with that name. */

@@ -37,6 +37,15 @@ Swarm__V1__StackAlias *alias_find(const Swarm__V1__StackClaims *all, const char 
     return nullptr;
 }
 
+bool alias_has_source(const Swarm__V1__StackClaims *all, const char *source)
+{
+    for (size_t i = 0; i < all->n_aliases; i++) {
+        if (strcmp(all->aliases[i]->source, source) == 0)
+            return true;
+    }
+    return false;
+}
+
 static bool is_of_project(const Swarm__V1__Mount *m)
 {
     return m != nullptr && volume_mount_is_of_project(m);
@@ -127,11 +136,7 @@ static bool is_result(const struct view *v, const Swarm__V1__StackClaims *all,
                     ? alias_name_of(v, s->s->spec, source_mount_at(s->s->spec, target), target)
                     : nullptr;
 
-    for (size_t i = 0; i < all->n_aliases; i++) {
-        if (strcmp(all->aliases[i]->source, name) == 0)
-            return is_stored || (has != nullptr && strcmp(has, name) == 0);
-    }
-    return false;
+    return alias_has_source(all, name) && (is_stored || (has != nullptr && strcmp(has, name) == 0));
 }
 
 static const Swarm__V1__StackAlias *alias_for(const struct view *v,

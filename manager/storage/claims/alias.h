@@ -22,6 +22,8 @@ char *alias_name_of(const struct view *v, const Swarm__V1__ServiceSpec *spec,
 /** alias_find() - the alias for @name at @target of @service; with @service "", that for all services. Borrowed; or NULL. */
 Swarm__V1__StackAlias *alias_find(const Swarm__V1__StackClaims *all, const char *service,
                                   const char *target, const char *name);
+/** alias_has_source() - true if @source is the data of an alias in @all. */
+bool alias_has_source(const Swarm__V1__StackClaims *all, const char *source);
 /** alias_can_replace() - false if the mount @declared, which may be NULL, cannot have the files of the mount @data.
  * A relative mount needs a volume with the layout of a project's. */
 bool alias_can_replace(const Swarm__V1__Mount *declared, const Swarm__V1__Mount *data);

@@ -208,12 +208,32 @@ static void merge_claim(struct merge *m, const Swarm__V1__StackClaim *was)
     }
 }
 
+/* Return: the source that the place of @a would have without it, for sw_free(). */
+static char *replaced_source(const Swarm__V1__StackAlias *a)
+{
+    return *a->name != '\0' ? sw_strdup(a->name) : sw_slot_volume_name(a->service, a->target, 1);
+}
+
+bool claims_depend_on(const Swarm__V1__StackClaims *all, const char *name)
+{
+    for (size_t i = 0; i < all->n_claims; i++) {
+        if (all->claims[i]->state != CLAIM_STATE(MOUNTED) &&
+            source_has_name(all->claims[i]->source, name))
+            return true;
+    }
+    for (size_t i = 0; i < all->n_aliases; i++) {
+        SW_CLEANUP(sw_free_ptr) char *replaced = replaced_source(all->aliases[i]);
+
+        if (source_has_name(all->aliases[i]->source, name) || source_has_name(replaced, name))
+            return true;
+    }
+    return false;
+}
+
 bool claims_need_alias(const struct view *v, const Swarm__V1__StackClaims *all,
                        const Swarm__V1__StackAlias *a)
 {
-    SW_CLEANUP(sw_free_ptr)
-    char *name =
-        *a->name != '\0' ? sw_strdup(a->name) : sw_slot_volume_name(a->service, a->target, 1);
+    SW_CLEANUP(sw_free_ptr) char *name = replaced_source(a);
 
     return (all->n_claims > 0 && all->claims[0]->state == CLAIM_STATE(MOUNTED)) ||
            source_is_known(v, a->source) || source_is_known(v, name);

@@ -36,6 +36,9 @@ Swarm__V1__StackClaim *claims_find_at(const Swarm__V1__StackClaims *all, const c
 bool claims_need_alias(const struct view *v, const Swarm__V1__StackClaims *all,
                        const Swarm__V1__StackAlias *a);
 
+/** claims_depend_on() - true if a claim or an alias in @all may end when the volume or folder @name is deleted. */
+bool claims_depend_on(const Swarm__V1__StackClaims *all, const char *name);
+
 struct claim_data {
     uint64_t slot;
     uint64_t node; /* 0: it has none */

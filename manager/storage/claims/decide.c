@@ -5,6 +5,7 @@
 
 #include "common/rules/service/container_path.h"
 #include "manager/storage/claims/alias.h"
+#include "manager/view/each.h"
 #include "manager/view/stack/stack.h"
 #include "manager/volume/folder.h"
 #include "proto/pb.h"
@@ -91,17 +92,77 @@ static const Swarm__V1__StackClaim *any_claim(const Swarm__V1__StackClaims *all,
     return nullptr;
 }
 
+static void take_secret(struct claims_decision *d, const char *stack, const char *secret)
+{
+    const char *part = claims_own_part(stack, secret);
+
+    /* Both stacks have one with a name of its own anyway. */
+    if (part == nullptr || sw_strs_has(&d->secrets, secret))
+        return;
+    sw_strs_add(&d->secrets, secret);
+    sw_strs_take(&d->secrets, sw_asprintf("%s%s", d->stack, part));
+}
+
 static void take_secrets(struct claims_decision *d, const char *stack,
                          const Swarm__V1__StackClaims *from)
 {
-    for (size_t i = 0; i < from->n_secrets; i++) {
-        const char *part = claims_own_part(stack, from->secrets[i]);
+    for (size_t i = 0; i < from->n_secrets; i++)
+        take_secret(d, stack, from->secrets[i]);
+}
 
-        /* Both stacks have one with a name of its own anyway. */
-        if (part == nullptr || sw_strs_has(&d->secrets, from->secrets[i]))
-            continue;
-        sw_strs_add(&d->secrets, from->secrets[i]);
-        sw_strs_take(&d->secrets, sw_asprintf("%s%s", d->stack, part));
+/* Return: the stack that has generated the secret @o, borrowed; or NULL. */
+static const char *generated_by(const struct view_object *o)
+{
+    const Swarm__V1__SecretSpec *spec = ((const Swarm__V1__Secret *)o->msg)->spec;
+
+    return spec->generator != nullptr ? stack_name_of(spec->annotations) : nullptr;
+}
+
+/* The record of a local volume has only the names of its users, which begin with that of their stack. */
+static bool was_written_by(const struct view *v, const char *name, const char *stack)
+{
+    const Swarm__V1__Volume *record = volume_record(v, name);
+    const char *creator = source_replicated_stack(v, name);
+
+    for (size_t i = 0; creator == nullptr && record != nullptr && i < record->n_copies; i++) {
+        for (size_t k = 0; k < record->copies[i]->n_users; k++) {
+            const char *user = record->copies[i]->users[k]->service;
+
+            if (claims_own_part(stack, user) != nullptr &&
+                view_by_name(v, VIEW_SERVICE, user) == nullptr)
+                return true;
+        }
+    }
+    return creator != nullptr && strcmp(creator, stack) == 0;
+}
+
+/* A stack that was removed before release 3.0 has no claims, but its secrets have its label. */
+static void take_unclaimed_secrets(struct claims_decision *d, const char *data)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = source_in_slot(data, 1);
+    SW_CLEANUP(keys_fini) struct keys services = {};
+    const char *from = "";
+
+    view_each(o, d->view, VIEW_SECRET)
+    {
+        const char *stack = generated_by(o);
+
+        /* The service shop_eu_db is rather of the stack shop_eu than of shop. */
+        if (stack != nullptr && strlen(stack) > strlen(from) &&
+            was_written_by(d->view, name, stack))
+            from = stack;
+    }
+    if (*from == '\0' || strcmp(from, d->stack) == 0)
+        return;
+    stack_list_services(d->view, from, &services);
+    if (services.n > 0)
+        return;
+    view_each(o, d->view, VIEW_SECRET)
+    {
+        const char *stack = generated_by(o);
+
+        if (stack != nullptr && strcmp(stack, from) == 0)
+            take_secret(d, from, ((const Swarm__V1__Secret *)o->msg)->spec->annotations->name);
     }
 }
 
@@ -135,6 +196,8 @@ static int find_claim(struct claims_decision *d, const char *data,
         *out = any_claim(claims_stored(d->view, from), data);
         take_secrets(d, from, claims_stored(d->view, from));
     }
+    if (*out == nullptr)
+        take_unclaimed_secrets(d, data);
     return 0;
 }
 

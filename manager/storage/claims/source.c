@@ -6,11 +6,13 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/rules/label.h"
 #include "common/rules/name.h"
 #include "common/rules/service/container_path.h"
 #include "common/rules/service/volume_name.h"
 #include "common/template/service.h"
 #include "manager/view/each.h"
+#include "manager/view/label/list.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/slot_mount.h"
 #include "manager/volume/bound_volume.h"
@@ -63,8 +65,11 @@ char *source_of(const struct view *v, const Swarm__V1__ServiceSpec *spec, const 
 
     if (sw_mount_use(&labels, target) == SW_MOUNT_DISPOSABLE)
         return nullptr;
+    /* A slot volume begins with the name of its service, which may not have been validated yet. */
     if (source_is_unnamed(m))
-        return sw_slot_volume_applies(&labels, target) ? slot_mount_source(spec, target) : nullptr;
+        return sw_slot_volume_applies(&labels, target) && !folder_is_name(spec->annotations->name)
+                   ? slot_mount_source(spec, target)
+                   : nullptr;
     path = folder_path(spec->annotations, m);
     if (path == nullptr && data_mount_kind(m) != DATA_MOUNT_NAMED &&
         data_mount_kind(m) != DATA_MOUNT_REPLICATED)
@@ -85,6 +90,23 @@ char *source_in_slot(const char *source, uint64_t slot)
         sw_buf_printf(&name, "%.*s%" PRIu64, (int)(at - source), source, slot);
     sw_buf_puts(&name, source);
     return sw_strdup(sw_buf_str(&name));
+}
+
+bool source_has_name(const char *source, const char *name)
+{
+    const char *at = strstr(source, SOURCE_SLOT);
+
+    if (at == nullptr)
+        return strcmp(source, name) == 0;
+    if (strncmp(source, name, (size_t)(at - source)) != 0)
+        return false;
+    for (uint64_t slot = 0; slot <= SOURCE_SLOTS_MAX; slot++) {
+        SW_CLEANUP(sw_free_ptr) char *its = source_in_slot(source, slot);
+
+        if (strcmp(its, name) == 0)
+            return true;
+    }
+    return false;
 }
 
 bool source_is_valid(const char *source)
@@ -165,6 +187,13 @@ uint64_t source_data_node(const struct view *v, const char *name, const char *se
             return copy->node;
     }
     return volume_has_current_copy(record) ? 0 : node_with_import(v, name);
+}
+
+const char *source_replicated_stack(const struct view *v, const char *name)
+{
+    const Swarm__V1__ReplicatedVolume *r = replicated_volume_find(v, name);
+
+    return r != nullptr ? label_list_find(r->labels, r->n_labels, SW_LABEL_STACK) : nullptr;
 }
 
 bool source_exists(const struct view *v, const char *name)

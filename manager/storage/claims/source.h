@@ -21,6 +21,8 @@ char *source_of(const struct view *v, const Swarm__V1__ServiceSpec *spec, const 
                 const char *target);
 /** source_in_slot() - the name that @source has in @slot. Release it with sw_free(). */
 char *source_in_slot(const char *source, uint64_t slot);
+/** source_has_name() - true if @name is that of @source in some slot. */
+bool source_has_name(const char *source, const char *name);
 /** source_is_valid() - true if @source, which a user has typed, can name a volume or a folder. */
 bool source_is_valid(const char *source);
 /** source_is_known() - true if the cluster has a record of @source in any slot, or a node lists it. */
@@ -34,6 +36,8 @@ bool source_is_unused_import(const struct view *v, const struct view_node *node,
 /** source_data_node() - the key of the node on which @service, or any if that is NULL, has data in @name; or 0.
  * Data that is lost does not count. What its node has not examined yet does. */
 uint64_t source_data_node(const struct view *v, const char *name, const char *service);
+/** source_replicated_stack() - the stack that has created the replicated volume @name. Borrowed from @v; or NULL. */
+const char *source_replicated_stack(const struct view *v, const char *name);
 /** source_exists() - true if @name has data, or a user has created it. One that a mount has left empty does not count. */
 bool source_exists(const struct view *v, const char *name);
 

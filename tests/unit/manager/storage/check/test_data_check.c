@@ -12,6 +12,7 @@
 #include "manager/volume/rename.h"
 #include "manager/volume/replicated/record.h"
 #include "manager/volume/shared_mount.h"
+#include "proto/label_list.h"
 #include "tests/unit/manager/volume/defaults.h"
 #include "tests/unit/manager/volume/fixture.h"
 
@@ -414,6 +415,21 @@ static void return_to_data_that_was_left_is_refused(void **)
     assert_string_equal(request(with("s_db", "s_old")), "");
 }
 
+static void rollback_to_data_with_an_alias_can_continue_with_the_newer_data(void **)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *restored = with("s_db", "s_data");
+
+    apply(with("s_db", "s_data"));
+    expect(request(with("s_db", "s_rows")), "would start");
+    obey("To continue");
+    import(n[0], "s_v3");
+    apply(with("s_db", "s_v3"));
+    expect(request(with("s_db", "s_data")), "would return to the older data");
+    obey("To continue");
+    pb_free(aliases_apply(m.view, restored->spec, true));
+    assert_string_equal(last_mount(restored)->source, "s_v3");
+}
+
 static void release_counts_once_and_only_for_its_service(void **)
 {
     apply(with("s_db", "s_old"));
@@ -814,6 +830,20 @@ static void stack_that_was_a_copy_causes_no_refusal(void **)
     assert_string_equal(deploy_from(DATA_PROJECT_SAME, with("new_db", "new_data")), "");
 }
 
+static void deletion_of_a_volume_concerns_only_the_records_that_name_it(void **)
+{
+    apply(also(with("s_db", "s_data-{{.Task.Slot}}"), "s_log"));
+    assert_false(claims_depend_on(claims_stored(m.view, "s"), "s_log"));
+    expect(request(also(with("s_db", "s_data-{{.Task.Slot}}"), "s_journal")), "would start");
+    obey("To continue");
+    assert_true(claims_depend_on(claims_stored(m.view, "s"), "s_log"));
+    assert_true(claims_depend_on(claims_stored(m.view, "s"), "s_journal"));
+    remove_service("s", "s_db");
+    assert_true(claims_depend_on(claims_stored(m.view, "s"), "s_data-12"));
+    assert_false(claims_depend_on(claims_stored(m.view, "s"), "s_data-x"));
+    assert_false(claims_depend_on(claims_stored(m.view, "s"), "t_data-1"));
+}
+
 static void claims_end_with_the_data_of_a_removed_stack(void **)
 {
     apply(with("s_db", "s_data"));
@@ -833,6 +863,83 @@ static void stack_that_was_removed_without_claims_is_known_by_its_names(void **)
     expect(request(with("new_db", "new_data")), "swarm stack claim new old_data new_data\n");
     obey("To continue");
     assert_string_equal(request(with("new_db", "new_data")), "");
+}
+
+static void create_replicated(const char *name, const char *stack)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ReplicatedVolume *record = pb_new(&swarm__v1__replicated_volume__descriptor);
+    struct txn *x = model_begin(&m);
+
+    record->config = pb_new(&swarm__v1__replica_config__descriptor);
+    record->config->primary = n[0];
+    pb_set_string(&record->primary_hostname, "n0");
+    label_list_add(&record->n_labels, &record->labels, SW_LABEL_STACK, stack);
+    (void)resource_create(x, RESOURCE_REPLICATED_VOLUME, name, record);
+    model_commit(&m, x);
+}
+
+static void generate_secret(const char *name, const char *stack)
+{
+    Swarm__V1__Secret *s = pb_new(&swarm__v1__secret__descriptor);
+    Swarm__V1__Annotations *a = pb_new(&swarm__v1__annotations__descriptor);
+
+    pb_set_string(&a->name, name);
+    label_list_add(&a->n_labels, &a->labels, SW_LABEL_STACK, stack);
+    s->spec = pb_new(&swarm__v1__secret_spec__descriptor);
+    s->spec->annotations = a;
+    s->spec->generator = pb_new(&swarm__v1__secret_generator__descriptor);
+    (void)model_create(&m, VIEW_SECRET, s);
+}
+
+/* Return: the secrets that "stack claim new @data new_data" would copy, each followed by its new name. */
+static const char *secrets_with(const char *data)
+{
+    SW_CLEANUP(claims_decision_fini)
+    struct claims_decision d = { .view = m.view,
+                                 .stack = "new",
+                                 .all = claims_now(m.view, "new", 0) };
+    static char text[256];
+    struct sw_err err;
+    size_t len = 0;
+
+    assert_int_equal(claims_pass(&d, data, "new_data", &err), 0);
+    text[0] = '\0';
+    for (size_t i = 0; i < d.secrets.n; i++)
+        len += (size_t)snprintf(text + len, sizeof(text) - len, "%s ", d.secrets.v[i]);
+    return text;
+}
+
+static void stack_that_was_removed_without_claims_passes_on_replicated_volumes_and_secrets(void **)
+{
+    const uint64_t web = model_create(&m, VIEW_SERVICE, without_mount("old_web"));
+
+    create_replicated("old_data", "old");
+    generate_secret("old_password", "old");
+    generate_secret("old_eu_key", "old_eu");
+    assert_string_equal(request(with("new_db", "new_data")), "");
+    assert_string_equal(secrets_with("old_data"), "");
+    model_delete(&m, web);
+    assert_string_equal(request(with("new_db", "new_rows")), "");
+    assert_string_equal(
+        request(with("new_db", "new_data")),
+        "service new_db would start with the new, empty volume new_data at /data, while the data "
+        "of the removed stack old is in volume old_data on n0\n"
+        "  To continue with the data, run: swarm stack claim new old_data new_data\n"
+        "  To start empty, run: swarm stack release new old_data\n");
+    assert_string_equal(secrets_with("old_data"), "old_password new_password ");
+    obey("To start empty");
+    assert_string_equal(request(with("new_db", "new_data")), "");
+    expect(request(with("third_db", "third_data")), "removed stack old");
+    obey("To continue");
+    assert_string_equal(source_for(with("third_db", "third_data")), "old_data");
+    assert_string_equal(request(with("third_db", "third_data")), "");
+
+    model_delete(&m, deploy(with("old_db", "old_rows"), ""));
+    model_delete(&m, deploy(with("old_eu_db", "old_eu_rows"), ""));
+    run();
+    assert_string_equal(secrets_with("old_rows"), "old_password new_password ");
+    assert_string_equal(secrets_with("old_eu_rows"), "old_eu_key new_key ");
 }
 
 static void renamed_stack_is_refused_for_its_replicated_volume(void **)
@@ -905,6 +1012,21 @@ static void label_that_changes_the_name_of_a_volume_is_a_rename(void **)
 
     apply(labelled(with("s_db", source), "v", "one"));
     expect(request(labelled(with("s_db", source), "v", "two")), "its data is in volume one on n0");
+}
+
+static void invalid_name_is_left_to_the_validation(void **)
+{
+    static const char *const names[] = { "/x", "/", "{{.Task.Slot}}", "a b", "." };
+
+    apply(with("s_db", "s_data"));
+    for (size_t i = 0; i < SW_ARRAY_LEN(names); i++) {
+        Swarm__V1__Service *anonymous = with("s_x", ""), *plain = without_mount("s_x");
+
+        pb_set_string(&anonymous->spec->annotations->name, names[i]);
+        pb_set_string(&plain->spec->annotations->name, names[i]);
+        assert_string_equal(request(anonymous), "");
+        assert_string_equal(with_image("", plain, "/data"), "");
+    }
 }
 
 static void malformed_decisions_are_refused(void **)
@@ -1453,6 +1575,7 @@ int main(void)
         T(renamed_volume_is_refused_until_its_claim_is_passed_on),
         T(volume_that_a_user_has_created_ends_the_refusal),
         T(return_to_data_that_was_left_is_refused),
+        T(rollback_to_data_with_an_alias_can_continue_with_the_newer_data),
         T(release_counts_once_and_only_for_its_service),
         T(data_at_two_paths_is_released_at_one),
         T(return_to_older_data_is_refused_while_it_is_mounted_elsewhere),
@@ -1482,13 +1605,16 @@ int main(void)
         T(removed_stack_concerns_only_new_stacks_of_its_project),
         T(stack_that_is_deployed_again_is_not_new),
         T(stack_that_was_a_copy_causes_no_refusal),
+        T(deletion_of_a_volume_concerns_only_the_records_that_name_it),
         T(claims_end_with_the_data_of_a_removed_stack),
         T(stack_that_was_removed_without_claims_is_known_by_its_names),
+        T(stack_that_was_removed_without_claims_passes_on_replicated_volumes_and_secrets),
         T(renamed_stack_is_refused_for_its_replicated_volume),
         T(stack_does_not_start_empty_beside_an_import_with_another_prefix),
         T(import_that_no_task_has_used_is_not_renamed_away),
         T(service_whose_constraints_exclude_its_import_does_not_start_empty),
         T(label_that_changes_the_name_of_a_volume_is_a_rename),
+        T(invalid_name_is_left_to_the_validation),
         T(malformed_decisions_are_refused),
         T(folder_of_another_stack_is_refused_unless_shared),
         T(services_with_data_on_different_nodes_cannot_share_a_volume),
