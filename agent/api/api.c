@@ -46,6 +46,7 @@ int agent_api_init(struct agent_api *a, struct sw_err *err)
     int r;
 
     a->execs = execs_new(a);
+    a->registry_volumes = json_object();
     engine_id(a->state_dir, a->id);
     r = http_router_new(&a->router, &ropt, err);
     if (r == 0)
@@ -70,6 +71,7 @@ void agent_api_fini(struct agent_api *a)
     sw_free(sw_steal(a->task_routes));
     sw_free(sw_steal(a->closed_execs));
     sw_map_fini(&a->one_offs);
+    json_decref(sw_steal(a->registry_volumes));
     http_router_free(sw_steal(a->read_only_router));
     http_router_free(sw_steal(a->leader_events_router));
     execs_free(sw_steal(a->execs));

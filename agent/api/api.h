@@ -37,6 +37,9 @@ struct sw_rpc_stream;
  * versions below 1.6, and from 1.10 on cAdvisor expects files that only dockerd has. */
 #define API_REPORTED_VERSION "1.9.0"
 
+/* Of the JSON array in DOCKER_IMAGE_VOLUMES_HEADER. */
+constexpr size_t API_VOLUMES_HEADER_MAX = 2048;
+
 /** The last GET /containers/json of a local process; see events.c. */
 struct api_listing {
     int pid;
@@ -87,7 +90,8 @@ struct agent_api {
     struct task_route *task_routes;
     struct closed_execs *closed_execs;
     struct api_listing listings[16];
-    struct sw_map one_offs;                   /* see container/one_off.c */
+    json_t *registry_volumes; /* digest -> the VOLUMEs of an image; see image/distribution.c */
+    struct sw_map one_offs;   /* see container/one_off.c */
     struct http_router *read_only_router;     /* see read_only/read_only.h */
     struct http_router *leader_events_router; /* for the requests of read_only/events.c */
 };

@@ -14,8 +14,6 @@
 #include "agent/image/peer/locate.h"
 #include "common/base/alloc.h"
 
-#define VOLUMES_HEADER_MAX 2048
-
 struct posting {
     const struct agent_api *a;
     struct http_request *req;
@@ -23,22 +21,32 @@ struct posting {
     char here[IMAGE_DIGEST_LEN + 1]; /* the digest of the local image with that name; "" if none */
 };
 
-/* @image may be NULL. Return: NULL if this node lacks it, or the list is too long; release with sw_free(). */
-static char *volumes_header(const struct agent_api *a, const char *image)
+/* Return: a new reference; NULL if this node neither has @image nor has looked it up in a registry. */
+static json_t *volumes_of(const struct agent_api *a, const char *image)
 {
-    json_auto_t *paths = json_array();
+    const char *at = strrchr(image, '@');
     struct image_config *config = NULL;
-    char json[VOLUMES_HEADER_MAX];
     struct sw_err ignored;
-    size_t len;
+    json_t *paths;
 
-    if (image == NULL || a->images == NULL ||
-        image_resolve(a->images, image, &config, &ignored) < 0)
-        return NULL;
+    if (a->images == NULL || image_resolve(a->images, image, &config, &ignored) < 0)
+        return at != nullptr ? json_incref(json_object_get(a->registry_volumes, at + 1)) : nullptr;
+    paths = json_array();
     for (size_t i = 0; i < config->n_volumes; i++)
         (void)json_array_append_new(paths, json_string(config->volumes[i]));
     image_config_free(config);
-    len = json_dumpb(paths, json, sizeof(json), JSON_COMPACT | JSON_ENSURE_ASCII);
+    return paths;
+}
+
+/* @image may be NULL. Return: NULL if it is not known, or the list is too long; release with sw_free(). */
+static char *volumes_header(const struct agent_api *a, const char *image)
+{
+    json_auto_t *paths = image != nullptr ? volumes_of(a, image) : nullptr;
+    char json[API_VOLUMES_HEADER_MAX];
+    const size_t len = paths != nullptr
+                           ? json_dumpb(paths, json, sizeof(json), JSON_COMPACT | JSON_ENSURE_ASCII)
+                           : 0;
+
     return len > 0 && len <= sizeof(json) ? sw_strndup(json, len) : NULL;
 }
 

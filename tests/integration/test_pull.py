@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from helpers.lab import make_lab
+from helpers.lab import make_lab, wait_for
 from helpers.mock_registry import Odd
 from helpers.registries import INDEX, LIST, OCI, Registry
 
@@ -164,3 +164,26 @@ def test_import_keeps_sparse_files_platform_and_comment(lab, tmp_path):
     lab.docker("import", "--platform=linux/arm/v7", tmp_path / "tar", "arm:1")
     image = inspect(lab, "arm:1")
     assert [image[k] for k in ("Os", "Architecture", "Variant", "Comment")] == ["linux", "arm", "v7", "Imported from -"]
+
+
+def test_volume_above_the_data_is_refused_before_any_node_has_the_image(lab, registry):
+    arch = {"x86_64": "amd64", "aarch64": "arm64"}[os.uname().machine]
+
+    def publish(tag, volume):
+        return registry.image("db", tag, BUSYBOX, architecture=arch, config={
+            "Cmd": ["/bin/sh", "-c", "echo 1 >/db/17/rows; exec /bin/busybox sleep 1000"], "Volumes": {volume: {}}})
+
+    publish("17", "/db/17")
+    registry.manifest("db", "18", {"schemaVersion": 2, "mediaType": LIST, "manifests": [publish(None, "/db")]}, LIST)
+    publish("19", "/db")
+    lab.docker("service", "create", "--detach", "--name", "shop_db", "--label", "com.docker.stack.namespace=shop",
+               "--stop-grace-period", "0s", "--mount", "src=shop_data,dst=/db/17", "localhost:5000/db:17")
+    try:
+        lab.wait_running("shop_db", 1)
+        wait_for("the write", lambda: os.path.exists(lab.api("GET", "/volumes/shop_data")["Mountpoint"] + "/rows"))
+        for tag in "18", "19", "18":
+            update = ("service", "update", "--detach", "--image", f"localhost:5000/db:{tag}", "shop_db")
+            assert "new, empty VOLUME of its image at /db, above /db/17" in lab.docker(*update, check=False).stderr
+        assert sorted(lab.api("GET", "/distribution/localhost:5000/db:19/json")) == ["Descriptor", "Platforms"]
+    finally:
+        lab.docker("service", "rm", "shop_db")

@@ -14,7 +14,10 @@
  * name has not since been assigned to a different image elsewhere.
  *
  * With "registry=0", only the nodes are asked. The reply then has "OnlyInCluster" unless the image was
- * pulled from the repository of the name, or pushed to it. */
+ * pulled from the repository of the name, or pushed to it.
+ *
+ * Clients resolve an image before they deploy it, and no node has pulled it then. So the VOLUMEs that the registry
+ * reports are kept in memory by digest, and services.c sends them to the leader's check of data. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -29,6 +32,8 @@
 
 #define HUB             "docker.io/"
 #define CONNECT_WAIT_MS 4000 /* allows for two lost SYN packets */
+
+static constexpr size_t REMEMBERED_IMAGES_MAX = 1024;
 
 struct lookup {
     const struct agent_api *a;
@@ -107,13 +112,33 @@ static void reply_known(struct lookup *q)
 
 static void advance(struct lookup *q);
 
+/* Moves the member "Volumes" from @answer to the node's table, which then may lose its oldest entry. */
+static void remember_volumes(const struct agent_api *a, json_t *answer)
+{
+    const json_t *paths = json_object_get(answer, "Volumes");
+    json_t *all = a->registry_volumes;
+
+    if (paths == nullptr)
+        return;
+    if (json_dumpb(paths, nullptr, 0, JSON_COMPACT) <= API_VOLUMES_HEADER_MAX)
+        (void)json_object_set_new(all,
+                                  sw_json_text(json_object_get(answer, "Descriptor"), "digest"),
+                                  json_deep_copy(paths));
+    if (json_object_size(all) > REMEMBERED_IMAGES_MAX)
+        (void)json_object_del(all, json_object_iter_key(json_object_iter(all)));
+    (void)json_object_del(answer, "Volumes");
+}
+
 static void on_described(void *arg, const json_t *answer, const struct sw_err *err)
 {
     struct lookup *q = arg;
 
     q->registry = NULL;
     if (err == NULL) {
-        reply(q, json_deep_copy(answer));
+        json_t *copy = json_deep_copy(answer);
+
+        remember_volumes(q->a, copy);
+        reply(q, copy);
     } else if (q->local_only || err->code == SW_E_NOT_FOUND || err->code == -EHOSTUNREACH) {
         keep_first_error(q, err->msg);
     } else {
@@ -129,7 +154,8 @@ static void ask_registry(struct lookup *q)
 
     q->registry_asked = true;
     if (registry_describe(&q->registry, q->a->registry, q->a->loop, &q->ref,
-                          http_header(q->req, "X-Registry-Auth"), on_described, q, &err) == 0)
+                          http_header(q->req, "X-Registry-Auth"), q->a->registry_volumes,
+                          on_described, q, &err) == 0)
         return;
     q->registry = NULL;
     keep_first_error(q, err.msg);

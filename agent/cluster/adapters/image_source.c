@@ -146,8 +146,8 @@ static void ask_registry(struct pull *p)
     struct sw_err ignored;
 
     if (p->miss != IMAGE_MISS_WORKER_TAG || image_ref_parse(&ref, p->reference, &ignored) < 0 ||
-        registry_describe(NULL, p->by->registry, p->by->swarm->loop, &ref, p->auth, on_described, p,
-                          &ignored) < 0)
+        registry_describe(NULL, p->by->registry, p->by->swarm->loop, &ref, p->auth, nullptr,
+                          on_described, p, &ignored) < 0)
         from_registry(p);
 }
 

@@ -85,11 +85,13 @@ bool registry_query_is_connected(const struct registry_query *a);
                                  void *arg, struct sw_err *err);
 /** registry_describe() - resolve @ref to its digest and platforms. The answer has the format of GET
  * /distribution. @auth is as for registry_remote(); @out may be NULL.
+ * @known: an object whose keys are digests, copied; or NULL. If it lacks the digest of @ref, the answer also has the
+ *         image's VOLUMEs in "Volumes", unless they cannot be read. For an index, that takes two more requests.
  * Return: 0; SW_E_INVALID; -errno. */
 [[nodiscard]] int registry_describe(struct registry_query **out, const struct registry_settings *s,
                                     struct uv_loop_s *loop, const struct image_ref *ref,
-                                    const char *auth, registry_answer *done, void *arg,
-                                    struct sw_err *err);
+                                    const char *auth, const json_t *known, registry_answer *done,
+                                    void *arg, struct sw_err *err);
 
 /** registry_search() - search the registry @host ("docker.io") for @term. @auth is as for
  * registry_remote(). The answer is an array of at most @limit objects with name, description,
