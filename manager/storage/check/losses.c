@@ -119,6 +119,16 @@ static bool has_image_volume(const struct check_service *s, const char *target)
     return false;
 }
 
+/* A service that has left @source may have been renamed since, so any one counts once none has it. */
+static bool is_left_by_all(const Swarm__V1__StackClaims *now, const char *source)
+{
+    const Swarm__V1__StackClaim *left = claims_find(now, nullptr, source, CLAIM_STATE(LEFT));
+
+    return left != nullptr && *left->service != '\0' &&
+           claims_find(now, nullptr, source, CLAIM_STATE(MOUNTED)) == nullptr &&
+           claims_find(now, nullptr, source, CLAIM_STATE(ORPHANED)) == nullptr;
+}
+
 /* The users of a home also show what a service had before its stack had claims. */
 static bool has_left(const struct losses *all, const struct check_service *s, const char *target,
                      const char *source, const char *name)
@@ -136,6 +146,7 @@ static bool has_left(const struct losses *all, const struct check_service *s, co
     for (size_t i = 0; record != nullptr && i < record->n_copies; i++)
         has_used |= volume_users_find(record->copies[i]->users, record->copies[i]->n_users,
                                       service) != nullptr;
+    has_used |= is_left_by_all(all->now, source);
     return has_used && source_data_node(all->k->view, name, nullptr) != 0 &&
            claims_find(all->now, service, source, CLAIM_STATE(ORPHANED)) == nullptr &&
            (s->stored == nullptr ||

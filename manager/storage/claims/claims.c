@@ -175,8 +175,28 @@ static Swarm__V1__StackClaim__State former_state(const struct merge *m,
 /* A release outlasts a withdrawal, so that the corrected deploy is not refused again. */
 static bool stays_released(const struct merge *m, const Swarm__V1__StackClaim *c, bool is_mounted)
 {
-    return c->is_released && c->released_good == (m->stack != nullptr ? m->stack->good : 0) &&
-           (is_mounted || (m->stack != nullptr && m->stack->attempt->phase != STACK_PHASE(DONE)));
+    const struct view_service *s = view_service_by_name(m->view, c->service);
+    const Swarm__V1__Stack *stack = m->stack;
+
+    if (!c->is_released || c->released_good != (stack != nullptr ? stack->good : 0))
+        return false;
+    if (stack != nullptr && stack->attempt->phase != STACK_PHASE(DONE))
+        return true;
+    if (stack != nullptr && stack->serial != c->released_serial)
+        return is_mounted && stack->attempt->is_withdrawn;
+    /* Docker's client only updates the service. */
+    return is_mounted && s != nullptr && s->s->spec_version == c->released_version;
+}
+
+void claims_set_released(const struct view *v, const char *stack, Swarm__V1__StackClaim *c)
+{
+    const struct view_service *s = view_service_by_name(v, c->service);
+    const Swarm__V1__Stack *record = stack_find(v, stack);
+
+    c->is_released = true;
+    c->released_good = record != nullptr ? record->good : 0;
+    c->released_serial = record != nullptr ? record->serial : 0;
+    c->released_version = s != nullptr ? s->s->spec_version : 0;
 }
 
 static void merge_claim(struct merge *m, const Swarm__V1__StackClaim *was)
@@ -199,12 +219,14 @@ static void merge_claim(struct merge *m, const Swarm__V1__StackClaim *was)
         c = pb_clone(was);
         c->state = state;
         c->is_released = false;
-        c->released_good = 0;
+        c->released_good = c->released_serial = c->released_version = 0;
         pb_add(&m->next->n_claims, &m->next->claims, c);
     }
     if (stays_released(m, was, c->state == CLAIM_STATE(MOUNTED))) {
         c->is_released = true;
         c->released_good = was->released_good;
+        c->released_serial = was->released_serial;
+        c->released_version = was->released_version;
     }
 }
 

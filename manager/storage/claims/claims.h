@@ -32,6 +32,9 @@ Swarm__V1__StackClaim *claims_find_at(const Swarm__V1__StackClaims *all, const c
                                       const char *target, const char *source,
                                       Swarm__V1__StackClaim__State state);
 
+/** claims_set_released() - allow the next deploy of @stack to leave the data of its mounted claim @c. */
+void claims_set_released(const struct view *v, const char *stack, Swarm__V1__StackClaim *c);
+
 /** claims_need_alias() - true if @all, from claims_now(), has a mounted claim, or either name of @a is known. */
 bool claims_need_alias(const struct view *v, const Swarm__V1__StackClaims *all,
                        const Swarm__V1__StackAlias *a);

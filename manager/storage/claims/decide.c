@@ -241,7 +241,6 @@ int claims_pass(struct claims_decision *d, const char *data, const char *place, 
 
 int claims_release(struct claims_decision *d, const char *what, struct sw_err *err)
 {
-    const Swarm__V1__Stack *stack = stack_find(d->view, d->stack);
     SW_CLEANUP(sw_free_ptr) char *service = take_service(&what);
     const char *colon = *service != '\0' ? strstr(what, ":/") : nullptr;
     const char *target = colon != nullptr ? colon + 1 : "";
@@ -264,9 +263,12 @@ int claims_release(struct claims_decision *d, const char *what, struct sw_err *e
         if (strcmp(c->source, data) != 0 || !is_named(service, target, c->service, c->target))
             continue;
         is_found = true;
-        c->is_released = c->state == CLAIM_STATE(MOUNTED);
-        c->released_good = c->is_released && stack != nullptr ? stack->good : 0;
-        c->state = c->is_released ? CLAIM_STATE(MOUNTED) : CLAIM_STATE(LEFT);
+        if (c->state == CLAIM_STATE(MOUNTED)) {
+            claims_set_released(d->view, d->stack, c);
+        } else {
+            c->state = CLAIM_STATE(LEFT);
+            c->is_released = false;
+        }
     }
     if (is_found)
         return 0;

@@ -399,6 +399,17 @@ static void volume_that_a_user_has_created_ends_the_refusal(void **)
                         "you remove it\n");
 }
 
+static void renamed_service_does_not_return_to_data_that_it_has_left(void **)
+{
+    apply(with("s_db", "s_old"));
+    apply(with("s_db", "s_new"));
+    remove_service("s", "s_db");
+    apply(with("s_pg", "s_new"));
+    expect(request(with("s_pg", "s_old")), "service s_pg would return to the older data");
+    apply(with("s_dump", "s_old"));
+    assert_string_equal(request(with("s_pg", "s_old")), "");
+}
+
 static void return_to_data_that_was_left_is_refused(void **)
 {
     apply(with("s_db", "s_old"));
@@ -442,6 +453,44 @@ static void release_counts_once_and_only_for_its_service(void **)
     obey("To start empty");
     apply(with("s_db", "s_old"));
     expect(request(without_mount("s_db")), "would start without");
+}
+
+static void end_attempt(uint64_t serial, bool is_withdrawn)
+{
+    Swarm__V1__StackAttempt attempt = SWARM__V1__STACK_ATTEMPT__INIT;
+    Swarm__V1__Stack stack = SWARM__V1__STACK__INIT;
+    struct txn *x = model_begin(&m);
+
+    attempt.phase = STACK_PHASE(DONE);
+    attempt.is_withdrawn = is_withdrawn;
+    stack.attempt = &attempt;
+    stack.serial = serial;
+    stack.good = 1;
+    resource_put(x, m.view, RESOURCE_STACK, "s", &stack);
+    model_commit(&m, x);
+    update_claims("s");
+}
+
+static void unused_release_ends_with_the_next_deploy_that_works(void **)
+{
+    const uint64_t db = apply(with("s_db", "s_old"));
+    struct txn *x;
+
+    expect(request(without_mount("s_db")), "would start without");
+    obey("To start empty");
+    assert_string_equal(request(without_mount("s_db")), "");
+    txn_edit_service(x = model_begin(&m), view_service(m.view, db))->spec_version++;
+    model_commit(&m, x);
+    update_claims("s");
+    expect(request(without_mount("s_db")), "would start without");
+
+    end_attempt(1, false);
+    obey("To start empty");
+    end_attempt(2, true);
+    assert_string_equal(request(without_mount("s_db")), "");
+    end_attempt(3, false);
+    expect(request(without_mount("s_db")), "would start without");
+    remove_service("s", "s_db");
 }
 
 static void switch_to_other_data_and_removal_with_the_data_are_accepted(void **)
@@ -1574,6 +1623,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(renamed_volume_is_refused_until_its_claim_is_passed_on),
         T(volume_that_a_user_has_created_ends_the_refusal),
+        T(renamed_service_does_not_return_to_data_that_it_has_left),
         T(return_to_data_that_was_left_is_refused),
         T(rollback_to_data_with_an_alias_can_continue_with_the_newer_data),
         T(release_counts_once_and_only_for_its_service),
@@ -1584,6 +1634,7 @@ int main(void)
         T(renamed_stack_is_asked_about_a_mount_that_only_an_alias_gave),
         T(renamed_stack_does_not_return_to_data_that_it_has_left),
         T(declined_data_counts_as_left),
+        T(unused_release_ends_with_the_next_deploy_that_works),
         T(switch_to_other_data_and_removal_with_the_data_are_accepted),
         T(lost_or_moved_mount_is_refused_and_can_be_kept),
         T(data_that_is_unwritten_or_disposable_refuses_nothing),
