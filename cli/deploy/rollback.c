@@ -8,6 +8,7 @@
 #include "cli/deploy/command.h"
 #include "cli/deploy/diff.h"
 #include "cli/deploy/read/stack_file.h"
+#include "cli/deploy/submit/subpaths.h"
 #include "cli/deploy/watch/watch.h"
 #include "cli/render/escape.h"
 #include "cli/stackfile/compare.h"
@@ -64,11 +65,13 @@ static bool find_missing_images(struct rollback *r)
 static int send_request(struct rollback *r, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    bool has_changed;
 
     url_path(&url, "/stacks/", r->stack, r->is_dry ? "/rollback?dry-run=1" : "/rollback");
     if (stack_send(r->cli, "POST", sw_buf_str(&url), r->body, &r->plan, err) < 0)
         return err->code;
-    if (!find_missing_images(r))
+    has_changed = subpaths_examine(r->cli, r->plan, r->body);
+    if (!find_missing_images(r) && !has_changed)
         return 0;
     json_decref(sw_steal(r->plan));
     return stack_send(r->cli, "POST", sw_buf_str(&url), r->body, &r->plan, err);

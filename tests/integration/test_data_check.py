@@ -12,6 +12,7 @@ import pytest
 from helpers.cli import swarm
 from helpers.lab import make_lab, wait_for
 from helpers.moving_database import DEBIAN, SERVER, Database
+from helpers.project_folder import commit
 from helpers.remedies import find, obey
 from helpers.task_files import QUICK, inside, wait_content
 
@@ -166,6 +167,28 @@ def test_renamed_volume_starts_empty_on_request_and_a_return_needs_a_decision(la
     wait_content(lab, "fresh_app", "/data/rows", "fresh_app")
     assert re.search("left +fresh_app:fresh_two:/data", swarm(lab, "stack", "claim", "fresh").stdout)
     swarm(lab, "stack", "rm", "fresh")
+
+
+def test_relative_mount_inside_another_is_refused_only_if_it_is_written(lab, tmp_path):
+    def edit(*mounts):
+        return stack.write(web=service(".:/app"), db=service(*mounts))
+
+    stack = Stack(lab, tmp_path, "inner")
+    commit(tmp_path, {"a.conf": "a", "b.conf": "b", "data/.keep": "", "rows/.keep": "", "compose.yaml": ""})
+    edit("./data:/data", "./a.conf:/conf").run()
+    try:
+        write_rows(lab, "inner_db")
+        edit("./data:/data", "./b.conf:/conf").run()
+        swarm(lab, "rollback", "inner", cwd=tmp_path)
+        edit("./data:/data").run()
+        assert "would start without its data at /data" in edit().refusal()
+        said = edit("./rows:/data").refusal()
+        assert "would get ./rows instead of ./data at /data" in said
+        swarm(lab, *said.split("run: swarm ")[1].splitlines()[0].split())
+        stack.run()
+        assert not os.path.exists(inside(lab.running("inner_db")[0], "/data/rows"))
+    finally:
+        swarm(lab, "stack", "rm", "inner")
 
 
 def test_renamed_service_takes_its_unnamed_volume_after_the_old_task_has_ended(lab, tmp_path):

@@ -15,6 +15,7 @@ struct job {
     struct project_update update;     /* without check_only, its subpath may be replaced */
     uint8_t archive[SW_SHA256_BYTES]; /* with which it may be */
     struct sw_work *work;
+    bool asks_if_written, is_written; /* of the subpath, whatever the archive is */
 };
 
 static int run(void *data, struct sw_err *err)
@@ -22,6 +23,12 @@ static int run(void *data, struct sw_err *err)
     struct job *job = data;
     struct project_update *u = &job->update;
 
+    if (job->asks_if_written) {
+        const int r = project_subpath_is_written(u->volume, u->subpath);
+
+        job->is_written = r > 0;
+        return r < 0 ? sw_err_set(err, r, "read %s", u->subpath) : 0;
+    }
     return u->check_only ? project_update(u, err)
                          : project_permit_replacing(u->volume, u->subpath, job->archive, err);
 }
@@ -39,6 +46,10 @@ static void on_done(void *req, void *data, const struct sw_err *failed)
 
     if (failed != NULL) {
         http_reply_err(req, failed);
+        return;
+    }
+    if (job->asks_if_written) {
+        http_reply_json(req, 200, json_pack("{s:b}", "Written", job->is_written));
         return;
     }
     paths = json_array();
@@ -89,6 +100,7 @@ static void start(struct http_request *req, const struct agent_api *a, bool chec
     job->update.volume = sw_strdup(files);
     job->update.subpath = sw_strdup(path);
     job->update.check_only = check_only;
+    job->asks_if_written = check_only && http_query_bool(req, "written", false);
     memcpy(job->archive, digest, sizeof(digest));
     sw_buf_add(&job->update.archive, archive, len);
     if (sw_buf_failed(&job->update.archive)) {

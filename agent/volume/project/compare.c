@@ -176,3 +176,15 @@ Swarm__V1__MountContent project_compare(const char *volume, size_t *entries, boo
                ? SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN
                : project_volume_compare(&v, entries, has_logs);
 }
+
+int project_subpath_is_written(const char *volume, const char *subpath)
+{
+    SW_CLEANUP(project_volume_close) struct project_volume v = { .root = -1 };
+    PROJECT_FILE(f);
+    int r = project_volume_open(&v, volume, LOCK_SH);
+
+    if (r >= 0)
+        r = project_file_open(&f, v.root, subpath);
+    /* A missing path may lead through a symbolic link, or belong to an import that has not got its layout yet. */
+    return r < 0 ? r : f.st.st_mode == 0 || project_file_is_changed(&v, subpath, &f);
+}

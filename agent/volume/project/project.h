@@ -62,6 +62,10 @@ bool project_has_records(const char *volume);
  * @has_logs: set if tasks have changed such a subpath, so that the volume must not be deleted */
 Swarm__V1__MountContent project_compare(const char *volume, size_t *entries, bool *has_logs);
 
+/** project_subpath_is_written() - whether tasks have created or changed anything at or below @subpath in the directory
+ * @volume. It blocks. Return: 1 or 0; -errno. */
+[[nodiscard]] int project_subpath_is_written(const char *volume, const char *subpath);
+
 /** project_mark_as_content() - the new, empty volume @root is to get the content of a mounted directory, which may consist of
  * an entry named SW_PROJECT_ROOT. An export with records is still recognized. Return: 0; -errno. */
 [[nodiscard]] int project_mark_as_content(int root);

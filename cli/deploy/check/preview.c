@@ -1,6 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/deploy/check/preview.h"
 
+#include "cli/deploy/submit/subpaths.h"
+
+static int send_dry_run(const struct deploy_command *c, const json_t *body, json_t **response,
+                        struct sw_err *err)
+{
+    json_decref(sw_steal(*response));
+    return cmd_call(c->cli, "POST /stacks/{}/deploy?dry-run=1", c->stack, body, response, err);
+}
+
 int preview_read(const struct deploy_request *r, struct deploy_preview *out, struct sw_err *err)
 {
     const struct deploy_command *c = r->plan->command;
@@ -9,9 +18,9 @@ int preview_read(const struct deploy_request *r, struct deploy_preview *out, str
     json_t *each;
     size_t i;
 
-    if (request_make(r, true, &body, err) < 0 ||
-        cmd_call(c->cli, "POST /stacks/{}/deploy?dry-run=1", c->stack, body.json, &response, err) <
-            0)
+    if (request_make(r, true, &body, err) < 0 || send_dry_run(c, body.json, &response, err) < 0 ||
+        (subpaths_examine(c->cli, response, body.json) &&
+         send_dry_run(c, body.json, &response, err) < 0))
         return err->code;
     request_take_refusals(r->plan->cluster, response);
     preview_fini(out);

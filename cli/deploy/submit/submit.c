@@ -5,6 +5,7 @@
 
 #include "cli/base/base64.h"
 #include "cli/deploy/generated.h"
+#include "cli/deploy/submit/subpaths.h"
 #include "cli/deploy/watch/watch.h"
 #include "cli/render/escape.h"
 
@@ -60,6 +61,11 @@ static int send_request(const struct deploy_request *r, const struct deploy_orig
 
         if (stack_send(p->command->cli, "POST", url, body.json, &answer, err) < 0)
             return err->code;
+        if (subpaths_examine(p->command->cli, answer, body.json)) {
+            json_decref(sw_steal(answer));
+            if (stack_send(p->command->cli, "POST", url, body.json, &answer, err) < 0)
+                return err->code;
+        }
         if (js_len(answer, "Missing") == 0 || js_len(answer, "Refusals") > 0) {
             *plan = sw_steal(answer);
             return 0;

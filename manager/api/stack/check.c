@@ -405,6 +405,22 @@ static void plan_import(struct stack_request *r, const struct data_import *im)
                                   im->is_unwritten));
 }
 
+static bool is_unwritten(const void *request, const char *volume, const char *subpath)
+{
+    const struct stack_request *r = request;
+
+    return json_is_true(
+        json_object_get(json_object_get(json_object_get(r->body, "Unwritten"), volume), subpath));
+}
+
+static void ask_node(const void *request, const struct data_subpath *s)
+{
+    const struct stack_request *r = request;
+
+    (void)json_array_append_new(r->subpaths, json_pack("{s:s,s:s,s:s}", "NodeID", s->node->o->id,
+                                                       "Volume", s->volume, "Subpath", s->subpath));
+}
+
 static void check_data(struct stack_request *r)
 {
     const bool is_deploy = r->kind == STACK_KIND(DEPLOY);
@@ -440,6 +456,8 @@ static void check_data(struct stack_request *r)
                                        .is_rollback = !is_deploy,
                                        .is_preview = r->is_dry_run,
                                        .project_of = stack_claims_project_of,
+                                       .is_unwritten = is_unwritten,
+                                       .ask_node = ask_node,
                                        .arg = r,
                                        .imports = imports,
                                        .n_imports = n_imports },

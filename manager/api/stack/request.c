@@ -18,6 +18,7 @@ void stack_request_init(struct stack_request *r)
     r->refusals = json_array();
     r->missing = json_array();
     r->objects = json_array();
+    r->subpaths = json_array();
     r->held = json_object();
 }
 
@@ -39,6 +40,7 @@ void stack_request_fini(struct stack_request *r)
     json_decref(r->refusals);
     json_decref(r->missing);
     json_decref(r->objects);
+    json_decref(r->subpaths);
     json_decref(r->held);
 }
 

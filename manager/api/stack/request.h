@@ -38,9 +38,9 @@ struct stack_request {
     struct sw_map facts;      /* the name of a service in @draft -> its struct data_facts, owned */
     struct sw_strs generated; /* the secrets that @copy borrows */
 
-    json_t *refusals, *missing, *objects; /* the members of the plan */
-    uint64_t serial, revision;            /* set by stack_commit() */
-    size_t room_bytes;                    /* set by stack_upload_indexes(); 0: enough */
+    json_t *refusals, *missing, *objects, *subpaths; /* the members of the plan */
+    uint64_t serial, revision;                       /* set by stack_commit() */
+    size_t room_bytes;                               /* set by stack_upload_indexes(); 0: enough */
 };
 
 /** stack_request_init() - set up the members from @draft on, once those before it are set. */

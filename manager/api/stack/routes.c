@@ -78,6 +78,8 @@ static void reply_plan(struct submission *s)
     if (r->serial != 0)
         (void)json_object_update_new(plan, json_pack("{s:I,s:I}", "Serial", (json_int_t)r->serial,
                                                      "Revision", (json_int_t)r->revision));
+    if (json_array_size(r->subpaths) > 0)
+        (void)json_object_set(plan, "Subpaths", r->subpaths);
     state_put_int(plan, "Restores", (int64_t)r->restores);
     state_put_int(plan, "Room", (int64_t)r->room_bytes);
     if (s->stage != INDEXES && json_array_size(r->refusals) + json_array_size(r->missing) > 0)

@@ -30,6 +30,13 @@ void data_facts_fini(struct data_facts *f);
 /* Whether a removed stack was deployed from the same project as a request. */
 enum data_project : uint8_t { DATA_PROJECT_UNKNOWN, DATA_PROJECT_SAME, DATA_PROJECT_OTHER };
 
+/* A directory or file in a project's volume, for which a deploy is refused. Only its node knows whether tasks have written
+ * there, or just elsewhere in the volume. Everything is borrowed for the call. */
+struct data_subpath {
+    const struct view_node *node;
+    const char *volume, *subpath;
+};
+
 struct scheduler;
 
 /* Specifications that are to be stored. Everything is borrowed. */
@@ -55,6 +62,10 @@ struct data_deploy {
     bool is_preview;                /* images that are unknown may be built first */
     /** project_of() - compare the project of the removed @stack with that of the deploy. May be NULL. */
     enum data_project (*project_of)(const void *arg, const char *stack);
+    /** is_unwritten() - true if the client has learned from the node that no task has written to @subpath. May be NULL. */
+    bool (*is_unwritten)(const void *arg, const char *volume, const char *subpath);
+    /** ask_node() - tell the client that is_unwritten() could end a refusal. May be NULL. */
+    void (*ask_node)(const void *arg, const struct data_subpath *s);
     const void *arg;
 };
 

@@ -26,6 +26,25 @@ static bool is_own(const struct loss *l)
 
 /* ---- the cause ------------------------------------------------------------------------------- */
 
+/* Appends the path in the project for which the relative mount @m stands. */
+static void put_project_path(struct sw_buf *out, const Swarm__V1__Mount *m)
+{
+    const size_t len = strlen(SW_PROJECT_ROOT);
+
+    sw_buf_printf(out, "%s%s", check_project_path(m),
+                  strncmp(m->volume_subpath, SW_PROJECT_ROOT, len) == 0 ? m->volume_subpath + len
+                                                                        : "");
+}
+
+static void put_other_subpath(struct sw_buf *out, const struct loss *l)
+{
+    sw_buf_printf(out, "service %s would get ", service_of(l));
+    put_project_path(out, source_mount_at(l->service->spec, l->target));
+    sw_buf_puts(out, " instead of ");
+    put_project_path(out, l->claim->mount);
+    sw_buf_printf(out, " at %s", l->target);
+}
+
 static void put_place(struct sw_buf *out, const struct loss *l)
 {
     SW_CLEANUP(sw_free_ptr)
@@ -71,7 +90,7 @@ static void put_data(struct sw_buf *out, const struct view *v, const struct loss
 
 static void put_cause(struct sw_buf *out, const struct view *v, const struct loss *l)
 {
-    put_place(out, l);
+    (l->kind == LOSS_SUBPATH ? put_other_subpath : put_place)(out, l);
     sw_buf_puts(out, ", while ");
     put_data(out, v, l);
 }
@@ -115,6 +134,8 @@ static bool can_pass(const struct losses *all, const struct loss *l)
     const Swarm__V1__Mount *m =
         source_mount_at(declared != nullptr ? declared : l->service->spec, l->target);
 
+    if (l->kind == LOSS_SUBPATH) /* an alias replaces the volume, and not the path in it */
+        return false;
     /* An import is never replicated. */
     return all->stack != nullptr && l->kind != LOSS_HIDDEN && l->kind != LOSS_SECRET &&
            alias_can_replace(m, l->claim->mount) &&
@@ -300,7 +321,7 @@ static void put_release_condition(struct sw_buf *out, const struct losses *all,
         sw_buf_puts(out, " except for that older data");
     else if (l->kind == LOSS_HIDDEN)
         sw_buf_printf(out, " at %s, and keep the rest", l->target);
-    else if (moved != nullptr)
+    else if (moved != nullptr && l->kind != LOSS_SUBPATH)
         sw_buf_printf(out, " at %s, and have the data only at %s", l->target, moved->target);
 }
 

@@ -16,6 +16,7 @@
 #include "manager/view/stack/stack.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/project.h"
 #include "proto/data_mount.h"
 #include "proto/pb.h"
 
@@ -169,6 +170,13 @@ static const Swarm__V1__StackClaim *place_at(struct losses *all, const struct ch
     return place;
 }
 
+static bool has_other_subpath(const Swarm__V1__Mount *had, const Swarm__V1__Mount *gets)
+{
+    return had != nullptr && gets != nullptr && volume_mount_is_of_project(had) &&
+           volume_mount_is_of_project(gets) &&
+           strcmp(had->volume_subpath, gets->volume_subpath) != 0;
+}
+
 static void compare_slots(struct losses *all, struct loss l, const Swarm__V1__StackClaim *place)
 {
     const struct view *v = all->k->view;
@@ -180,8 +188,14 @@ static void compare_slots(struct losses *all, struct loss l, const Swarm__V1__St
         SW_CLEANUP(sw_free_ptr) char *had = source_in_slot(l.claim->source, l.data.slot);
         SW_CLEANUP(sw_free_ptr) char *gets = source_in_slot(place->source, l.data.slot);
 
-        if (strcmp(had, gets) == 0)
-            continue;
+        if (strcmp(had, gets) == 0) {
+            if (all->stack == nullptr || !has_other_subpath(l.claim->mount, place->mount))
+                continue;
+            l.kind = LOSS_SUBPATH;
+            l.source = place->source;
+            losses_add(all, l);
+            return;
+        }
         /* Only a stack can store the decision to return. */
         l.kind = all->stack != nullptr && has_left(all, l.service, l.target, place->source, gets)
                      ? LOSS_OLDER
@@ -435,6 +449,42 @@ static void check_new_place(struct losses *all, const Swarm__V1__StackClaim *pla
 
 /* ---- a deploy -------------------------------------------------------------------------------- */
 
+/* True if @c has only a part of a project's volume, as ./nginx.conf has beside another service's mount of ".". */
+static bool has_subpath(const Swarm__V1__StackClaim *c)
+{
+    return c->mount != nullptr && volume_mount_is_of_project(c->mount) &&
+           strcmp(c->mount->volume_subpath, SW_PROJECT_ROOT) != 0;
+}
+
+static void release_unwritten_subpaths(struct losses *all)
+{
+    const struct data_deploy *d = all->k->deploy;
+
+    for (size_t i = 0; d->is_unwritten != nullptr && i < all->now->n_claims; i++) {
+        Swarm__V1__StackClaim *c = all->now->claims[i];
+
+        c->is_released |=
+            has_subpath(c) && d->is_unwritten(d->arg, c->source, c->mount->volume_subpath);
+    }
+}
+
+static void ask_about_subpaths(const struct losses *all)
+{
+    const struct data_deploy *d = all->k->deploy;
+
+    for (size_t i = 0; d->ask_node != nullptr && i < all->n; i++) {
+        const struct loss *l = &all->v[i];
+        const Swarm__V1__Volume *record = volume_record(d->view, l->claim->source);
+
+        /* One node cannot answer for the homes of other replicas. */
+        if (l->stack == nullptr && l->data.node != 0 && has_subpath(l->claim) &&
+            (record == nullptr || volume_count_homes(record) <= 1))
+            d->ask_node(d->arg,
+                        &(struct data_subpath){ view_node(d->view, l->data.node), l->claim->source,
+                                                l->claim->mount->volume_subpath });
+    }
+}
+
 static void read_claims(struct losses *all)
 {
     const struct check_cluster *k = all->k;
@@ -462,6 +512,7 @@ void refuse_losses(const struct check_cluster *k)
         return;
     all.stack = stack_name_of(k->services[0].spec->annotations);
     read_claims(&all);
+    release_unwritten_subpaths(&all);
     for (size_t i = 0; i < all.now->n_claims; i++) {
         const Swarm__V1__StackClaim *c = all.now->claims[i];
         const struct check_service *s = sw_strmap_get(&all.services, c->service);
@@ -474,6 +525,7 @@ void refuse_losses(const struct check_cluster *k)
             check_new_place(&all, all.next->claims[i]);
         losses_find_left_behind(&all);
     }
+    ask_about_subpaths(&all);
     losses_refuse(&all);
 }
 

@@ -642,6 +642,21 @@ static bool has_logs(void)
     return result;
 }
 
+static void subpath_is_written_only_by_changes_in_it(void **)
+{
+    update("/ /conf=1 /d /d/a=1");
+    assert_int_equal(update_at("files/empty", NULL), 0);
+    change_as_a_task("/rows=1");
+    assert_int_equal(project_subpath_is_written("v", "files/conf"), 0);
+    assert_int_equal(project_subpath_is_written("v", "files/d"), 0);
+    assert_int_equal(project_subpath_is_written("v", "files/empty"), 0);
+    change_as_a_task("/conf=2");
+    change_as_a_task("/empty/rows=1");
+    assert_int_equal(project_subpath_is_written("v", "files/conf"), 1);
+    assert_int_equal(project_subpath_is_written("v", "files/d"), 0);
+    assert_int_equal(project_subpath_is_written("v", "files/empty"), 1);
+}
+
 static void subpath_for_logs_is_not_data_until_it_is_mounted_as_data(void **)
 {
     update("/ /a=1 /logs /logs/.gitkeep=");
@@ -1176,6 +1191,7 @@ static void crontab_is_not_shared(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(subpath_is_written_only_by_changes_in_it),
         TEST(installed_version_needs_no_archive),
         TEST(nested_subpaths_delete_only_their_own_files),
         TEST(outdated_archive_only_adds_what_the_volume_never_had),

@@ -481,6 +481,7 @@ static void unused_release_ends_with_the_next_deploy_that_works(void **)
     assert_string_equal(request(without_mount("s_db")), "");
     txn_edit_service(x = model_begin(&m), view_service(m.view, db))->spec_version++;
     model_commit(&m, x);
+    run();
     update_claims("s");
     expect(request(without_mount("s_db")), "would start without");
 
@@ -691,6 +692,59 @@ static void relative_mount_passes_its_files_on_but_needs_a_copy_of_a_plain_volum
     expect(request(of_project(with("s_db", "s.rows"))),
            "or run: swarm stack stop s && swarm volume export n0/s_rows | swarm volume import "
            "n0/s.rows\n");
+}
+
+static char asked[256];
+
+static bool is_named_subpath(const void *unwritten, const char *, const char *subpath)
+{
+    return strcmp(unwritten, subpath) == 0;
+}
+
+static void note_question(const void *, const struct data_subpath *s)
+{
+    (void)snprintf(asked, sizeof(asked), "%s %s", s->volume, s->subpath);
+}
+
+/* The service s_db with @subpath of the volume for the project's directory. */
+static Swarm__V1__Service *with_subpath(const char *subpath)
+{
+    Swarm__V1__Service *s = volume_labelled(with("s_db", "s.root"), SW_LABEL_PROJECT_PATH, ".");
+
+    pb_set_string(&last_mount(s)->volume_subpath, subpath);
+    last_mount(s)->subpath_enabled = true;
+    return s;
+}
+
+static const char *knowing(const char *unwritten, Swarm__V1__Service *s)
+{
+    asked[0] = '\0';
+    return refusals((struct data_deploy){ .scope = DATA_DEPLOY_WHOLE,
+                                          .is_unwritten = is_named_subpath,
+                                          .ask_node = note_question,
+                                          .arg = unwritten },
+                    &s, 1);
+}
+
+static void
+other_path_of_a_written_project_volume_is_refused_unless_its_node_finds_it_unwritten(void **)
+{
+    import(n[1], "s.root");
+    apply(with_subpath("files/data"));
+    assert_string_equal(knowing("files/data", with_subpath("files/rows")), "");
+    assert_string_equal(knowing("files/data", without_mount("s_db")), "");
+    assert_string_equal(asked, "");
+    expect(knowing("files/rows", without_mount("s_db")), "would start without its data");
+    assert_string_equal(asked, "s.root files/data");
+    assert_string_equal(
+        knowing("", with_subpath("files/rows")),
+        "service s_db would get ./rows instead of ./data at /data, while its data is in volume "
+        "s.root on n1\n"
+        "  To continue with the data, keep the former mount\n"
+        "  To start empty, run: swarm stack release s s_db:s.root\n");
+    assert_string_equal(asked, "s.root files/data");
+    obey("To start empty");
+    assert_string_equal(knowing("", with_subpath("files/rows")), "");
 }
 
 static void words_that_a_shell_would_interpret_are_quoted(void **)
@@ -1650,6 +1704,7 @@ int main(void)
         T(service_that_dockers_client_has_pruned_counts_at_the_same_path),
         T(folder_is_passed_on_and_not_replaced_by_a_created_one),
         T(relative_mount_passes_its_files_on_but_needs_a_copy_of_a_plain_volume),
+        T(other_path_of_a_written_project_volume_is_refused_unless_its_node_finds_it_unwritten),
         T(words_that_a_shell_would_interpret_are_quoted),
         T(service_outside_a_stack_continues_with_a_copy),
         T(renamed_stack_is_refused_also_beside_staging),
