@@ -146,8 +146,11 @@ def deploy(lab: Lab, stack: str, services: dict[str, str], *options: str, name: 
                        "placement": {"constraints": [constraint] * bool(constraint)}}}
         if not source.startswith("/"):
             file["volumes"][source] = {"name": name} if name else {}
+    # Stacks from one directory are one project, and a new one would be asked about the data of each removed one.
+    directory = pathlib.Path(lab.sock(1)).parents[2] / "projects" / stack
+    directory.mkdir(parents=True, exist_ok=True)
     return swarm(lab, "stack", "deploy", "--detach", "--resolve-image", "never", *options, "-c", "-", stack,
-                 stdin=json.dumps(file)).stderr
+                 stdin=json.dumps(file), cwd=directory).stderr
 
 
 def archive_log(lab: Lab, export: list[str]) -> bytes:
