@@ -421,6 +421,9 @@ def test_volume_import_refuses_such_an_archive_but_not_an_export(lab, tmp_path):
     load(archive({"db/rows": "1"}), "--strip-components=0")
     load(swarm(lab, "volume", "export", "node2/again_db", stdin=b"").stdout)
     assert os.listdir(volume_archives.directory(lab, "again_db", 2)) == ["db"]
+    # Otherwise a later stack with a volume "db" is asked about this one.
+    swarm(lab, "stack", "rm", "--detach=false", "again")
+    swarm(lab, "volume", "rm", "--force", "node2/again_db")
 
 
 def test_later_deploy_names_an_import_without_an_option_that_was_never_typed(lab, tmp_path):
