@@ -15,7 +15,7 @@ constexpr size_t SW_RECOVERY_KEY_HEAD_BYTES = 64; /* enough to recognize one */
 static inline bool sw_is_recovery_key(const void *head, size_t len)
 {
     static const char *const starts[] = { SW_RECOVERY_KEY_HEADING,
-                                          "\xef\xbb\xbf" SW_RECOVERY_KEY_HEADING, "SWMKEY-1-" };
+                                          ("\xef\xbb\xbf" SW_RECOVERY_KEY_HEADING), "SWMKEY-1-" };
 
     for (size_t i = 0; i < sizeof(starts) / sizeof(*starts); i++) {
         if (len >= strlen(starts[i]) && memcmp(head, starts[i], strlen(starts[i])) == 0)
