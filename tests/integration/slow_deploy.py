@@ -142,7 +142,8 @@ volumes:
     assert "needs the NAME" in deploy(env={"COMPOSE_ENV_FILES": "trial.env"}, fails=True).stderr
     assert "shop_web already has the route shop.test" in deploy("trial", fails=True).stderr
     assert "trial_" not in swarm(lab, "network", "ls").stdout
-    assert deploy("--dry-run", *both, "trial").stderr == "WARNING: volume device /srv/shop is shared with stack shop\n"
+    said = deploy("--dry-run", *both, "trial", fails=True).stderr
+    assert "folder /srv/shop belongs to stack shop" in said and said.endswith("at /a in stack trial\n")
 
 
 def test_host_path_is_created_and_anonymous_volumes_are_kept(lab, tmp_path, tmp_path_factory, deploy):

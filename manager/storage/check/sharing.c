@@ -308,7 +308,9 @@ static void check_folder(const struct check_cluster *k, const struct check_servi
         s->spec->annotations->name, m->target, m->target, stack);
     name = alias_name_of(k->view, declared, source_mount_at(declared, m->target), m->target);
     own = name != nullptr && folder_is_name(name) ? sw_asprintf("%s-%s", name, stack) : nullptr;
-    if (own != nullptr && source_is_valid(own) && !source_is_known(k->view, own)) {
+    /* Before a task has used the folder, "stack claim" would take both names for typing errors. */
+    if (own != nullptr && source_is_valid(own) && !source_is_known(k->view, own) &&
+        source_is_known(k->view, name)) {
         sw_buf_printf(&text, ", or run: swarm stack claim %s", stack);
         check_put_word(&text, own);
         check_put_word(&text, name);
