@@ -29,7 +29,7 @@ int contexts_list(const struct deploy_source *s, struct deploy_contexts *out, st
 {
     for (size_t i = 0; s->builds != nullptr && i < s->builds->n; i++) {
         const json_t *build = js_get(s->builds->v[i].build, "build");
-        struct deploy_context c = { .build = { build, "" },
+        struct deploy_context c = { .build = { .build = build, .name = "" },
                                     .given = js_str(build, "context"),
                                     .node = i };
         const json_t *where;
