@@ -447,10 +447,11 @@ def test_raft_snapshots_pass_in_both_directions(lab):
 # ---- local volumes ----
 
 HOST_FOLDER = "/var/opt"
-# Appends numbered lines to /data/log, and a last one while it stops. The host name is the container's ID.
+# Appends numbered lines to /data/log, and a last one while it stops. Each container marks its own.
 LOGGER = """#!/bin/sh
-trap 'echo $(hostname) end >>/data/log; exit' TERM
-while :; do echo $(hostname) $((n += 1)) >>/data/log; sleep 1 & wait; done
+id=$(cut -c1-8 /proc/sys/kernel/random/uuid)
+trap 'echo $id end >>/data/log; exit' TERM
+while :; do echo $id $((n += 1)) >>/data/log; sleep 1 & wait; done
 """
 LOGGING_PROJECT = """
 x-quick: &quick {deploy: {update_config: {monitor: 1ms}}}
