@@ -129,7 +129,8 @@ static int submit_and_watch(const struct deploy_request *r, const struct deploy_
         return submit_each_object(r->plan, r->images, err);
     if (r->plan->command->mode->is_project)
         survival = survival_read(r->plan->cluster);
-    request.ties = ties = survival_note_ties(r->plan->cluster, survival);
+    ties = survival_note_ties(r->plan->cluster, survival);
+    request.ties = ties;
     result = submit_to_leader(&request, preview, origin, out, err);
     return result != 0 ? result : watch(r->plan->cluster, out, survival);
 }

@@ -98,7 +98,7 @@ static void all_questions_are_one_refusal_with_a_line_for_each_pattern(void **)
     ask(&mounts, "/p/my notes", nullptr, nullptr);
     ask(&mounts, "/p/vendor/", ".gitignore:/vendor", nullptr);
     ask(&builds, "/p/vendor/", ".gitignore:/vendor", "vendor");
-    for (char name = 'a'; name <= 'e'; name++) {
+    for (int name = 'a'; name <= 'e'; name++) {
         SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/p/%c/c/", name);
 
         ask(&builds, path, ".gitignore:c/", "**/c");
