@@ -3,6 +3,17 @@
 #include "cli/deploy/plan/plan.h"
 #include "cli/deploy/read/values.h"
 
+static void remember_stack_file(struct deploy_plan *p)
+{
+    const struct deploy_source *s = p->source;
+
+    js_del(p->inputs, "StackFile");
+    if (s->stack_file != nullptr)
+        js_set_str(p->inputs, "StackFile", s->stack_file);
+    else if (js_array_has(js_get(s->project.inputs, "Files"), "-"))
+        js_set_str(p->inputs, "StackFile", "-");
+}
+
 void plan_remember(struct deploy_plan *p, const struct deploy_origin *origin)
 {
     const json_t *record = p->cluster->record;
@@ -16,6 +27,7 @@ void plan_remember(struct deploy_plan *p, const struct deploy_origin *origin)
     if (p->inputs == nullptr)
         p->inputs = json_object();
     js_set(p->inputs, "Project", json_incref(origin->project));
+    remember_stack_file(p);
     js_del(p->inputs, "Ancestry");
     if (origin->ancestry != nullptr)
         js_set(p->inputs, "Ancestry", json_incref(origin->ancestry));

@@ -5,7 +5,9 @@
  *
  *   "Project": {"Roots": [commit], "Remotes": [key], "Paths": [path], "Directories": [digest]}
  *
- * with the forms of cli/project/checkout.h. Each list has what its deploys have shown, newest last. Clusters store this format. */
+ * with the forms of cli/project/checkout.h. Each list has what its deploys have shown, newest last. Beside it,
+ * "StackFile" is the name of the first file of the last "stack deploy", or "-" for standard input, also of a project. With that the
+ * leader tells the stacks of one directory apart. Clusters store this format. */
 #ifndef SWARM_CLI_DEPLOY_READ_IDENTITY_H
 #define SWARM_CLI_DEPLOY_READ_IDENTITY_H
 

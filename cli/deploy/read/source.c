@@ -233,6 +233,7 @@ int source_read_stack_file(const struct deploy_command *c, struct deploy_source 
                            struct sw_err *err)
 {
     SW_CLEANUP(loaded_fini) struct loaded l = { .files.unset = json_object() };
+    const char *slash;
     json_t *spec;
     size_t i;
 
@@ -241,6 +242,8 @@ int source_read_stack_file(const struct deploy_command *c, struct deploy_source 
         convert_with_our_keys(s, &l, err) < 0)
         return err->code;
     s->dir = cli_strdup(l.files.dir);
+    slash = strrchr(l.files.names.v[0], '/');
+    s->stack_file = cli_strdup(slash != nullptr ? slash + 1 : l.files.names.v[0]);
     json_array_foreach(s->services, i, spec) check_differences(
         s, yn_get(yn_get(l.compose.root, "services"), js_str(spec, "Name") + strlen(c->stack) + 1),
         spec);
@@ -283,6 +286,7 @@ void source_fini(struct deploy_source *s)
     json_decref(s->awaited);
     json_decref(s->relative);
     json_decref(s->uses);
+    sw_free(s->stack_file);
     json_decref(s->project.inputs);
     strv_fini(&s->project.inactive);
     strv_fini(&s->project.exposing);

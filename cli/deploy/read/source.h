@@ -24,6 +24,8 @@ struct deploy_project {
 struct deploy_source {
     const struct deploy_command *command;
     char *dir; /* absolute; relative paths begin there */
+    char *
+        stack_file; /* the first file of "stack deploy" without its directory; NULL for a project */
     struct deploy_project project;
     struct build_graph *builds; /* NULL without --build */
 

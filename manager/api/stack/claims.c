@@ -64,7 +64,7 @@ static bool have_common(const json_t *a, const json_t *b, const char *member, si
     return false;
 }
 
-enum data_project stack_claims_compare_projects(const json_t *a, const json_t *b)
+static enum data_project compare_directories(const json_t *a, const json_t *b)
 {
     /* With Git the directory says nothing, because a CI runner may use one for all repositories. */
     if (!both_have(a, b, "Paths"))
@@ -81,6 +81,22 @@ enum data_project stack_claims_compare_projects(const json_t *a, const json_t *b
     }
     /* The directory in the repository gives a project its name, so it may be what was renamed. */
     return have_common(a, b, "Paths", SIZE_MAX) ? DATA_PROJECT_SAME : DATA_PROJECT_UNKNOWN;
+}
+
+enum data_project stack_claims_compare_projects(const json_t *a, const json_t *b)
+{
+    const char *x = json_string_value(json_object_get(a, "StackFile"));
+    const char *y = json_string_value(json_object_get(b, "StackFile"));
+    const enum data_project project =
+        compare_directories(json_object_get(a, "Project"), json_object_get(b, "Project"));
+
+    /* The working directory says nothing about a file on standard input. */
+    if ((x != nullptr && strcmp(x, "-") == 0) || (y != nullptr && strcmp(y, "-") == 0))
+        return DATA_PROJECT_UNKNOWN;
+    /* One directory often has the files of many stacks, such as shop.yml and blog.yml. */
+    return project == DATA_PROJECT_SAME && x != nullptr && y != nullptr && strcmp(x, y) != 0
+               ? DATA_PROJECT_UNKNOWN
+               : project;
 }
 
 /* ---- a request for a stack ------------------------------------------------------------------- */
@@ -136,9 +152,7 @@ enum data_project stack_claims_project_of(const void *request, const char *stack
                                                           : "",
                                      0, nullptr);
 
-    return stack_claims_compare_projects(
-        json_object_get(json_object_get(r->body, "Inputs"), "Project"),
-        json_object_get(inputs, "Project"));
+    return stack_claims_compare_projects(json_object_get(r->body, "Inputs"), inputs);
 }
 
 void stack_claims_fini(struct stack_request *r)

@@ -12,7 +12,7 @@
 void stack_claims_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec, const char *volumes,
                           bool is_stored, struct data_facts *out);
 
-/** stack_claims_compare_projects() - compare the members "Project" of two stacks' inputs
+/** stack_claims_compare_projects() - compare the members "Project" and "StackFile" of two stacks' inputs
  * (cli/deploy/read/identity.h). Each may be NULL. */
 enum data_project stack_claims_compare_projects(const json_t *a, const json_t *b);
 

@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/rules/label.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/stack/claims.h"
 #include "manager/api/stack/judge.h"
 #include "manager/api/stack/loop.h"
 #include "manager/status/problems/monitor.h"
@@ -783,6 +784,33 @@ static void events_tell_each_request_and_its_result(void **state)
     sw_buf_fini(&a.body);
 }
 
+static void directory_does_not_identify_standard_input_or_another_stack_file(void **)
+{
+    static const struct {
+        const char *file, *other_file, *other_root;
+        enum data_project expected;
+    } cases[] = {
+        { nullptr, nullptr, "1", DATA_PROJECT_SAME },
+        { "shop.yml", "shop.yml", "1", DATA_PROJECT_SAME },
+        { "compose.yaml", nullptr, "1", DATA_PROJECT_SAME },
+        { "shop.yml", "blog.yml", "1", DATA_PROJECT_UNKNOWN },
+        { "shop.yml", "blog.yml", "2", DATA_PROJECT_OTHER },
+        { "-", "-", "1", DATA_PROJECT_UNKNOWN },
+        { nullptr, "-", "1", DATA_PROJECT_UNKNOWN },
+        { "-", nullptr, "2", DATA_PROJECT_UNKNOWN },
+    };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        static const char format[] = "{s:s*,s:{s:[s],s:[s]}}";
+        json_auto_t *a =
+            json_pack(format, "StackFile", cases[i].file, "Project", "Paths", "", "Roots", "1");
+        json_auto_t *b = json_pack(format, "StackFile", cases[i].other_file, "Project", "Paths", "",
+                                   "Roots", cases[i].other_root);
+
+        assert_int_equal(stack_claims_compare_projects(a, b), cases[i].expected);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -809,6 +837,7 @@ int main(void)
         TEST(failed_step_that_was_skipped_since_is_no_problem),
         TEST(failed_stack_is_a_problem_and_a_withdrawn_one_is_not),
         TEST(events_tell_each_request_and_its_result),
+        TEST(directory_does_not_identify_standard_input_or_another_stack_file),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
