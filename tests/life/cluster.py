@@ -4,12 +4,13 @@ import abc
 import json
 import os
 import pathlib
-import subprocess
+import shutil
 import urllib.parse
 from typing import Any
 
-from helpers.cli import BIN
-from helpers.lab import UnixHTTP
+COMMAND_SECONDS = 100
+GIT = shutil.which("git") or "/usr/bin/git"
+TOOLS = f"{os.path.dirname(GIT)}:{os.defpath}"  # a long PATH would slow down each start of Git
 
 
 class Container(abc.ABC):
@@ -45,15 +46,21 @@ class Cluster(abc.ABC):
     def wait(self, seconds: float) -> None:
         ...
 
+    @abc.abstractmethod
+    def request(self, path: str) -> tuple[int, str]:
+        """The status and the body of a GET request."""
+
+    @abc.abstractmethod
+    def shell(self, command: str, folder: pathlib.Path) -> tuple[int, str]:
+        """Returns the exit status and all output."""
+
+    def environment(self, folder: pathlib.Path, client: str) -> dict[str, str]:
+        """For shell(). client is the directory of the program."""
+        return {"PATH": f"{client}:{TOOLS}", "HOME": str(folder.parent), "DOCKER_HOST": "unix://" + self.socket}
+
     def get(self, path: str) -> Any:
-        connection = UnixHTTP(self.socket, 30)
-        try:
-            connection.request("GET", "/v1.44" + path)
-            response = connection.getresponse()
-            body = response.read()
-        finally:
-            connection.close()
-        assert response.status == 200, f"GET {path}: {response.status} {body!r}"
+        status, body = self.request("/v1.44" + path)
+        assert status == 200, f"GET {path}: {status} {body}"
         return json.loads(body)
 
     def containers(self, service: str) -> list[Container]:
@@ -61,11 +68,3 @@ class Cluster(abc.ABC):
         tasks = self.get("/tasks?filters=" + urllib.parse.quote(json.dumps(
             {"service": [service], "desired-state": ["running"]})))
         return [self.container(t) for t in sorted(tasks, key=lambda t: t["Slot"]) if t["Status"]["State"] == "running"]
-
-    def shell(self, command: str, folder: pathlib.Path) -> tuple[int, str]:
-        """Returns the exit status and all output."""
-        r = subprocess.run(["timeout", "100", "sh", "-c", command], cwd=folder, stdin=subprocess.DEVNULL,
-                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
-                           env={"PATH": f"{BIN}:{os.environ['PATH']}", "HOME": str(folder.parent),
-                                "DOCKER_HOST": "unix://" + self.socket})
-        return r.returncode, r.stdout

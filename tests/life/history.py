@@ -4,12 +4,13 @@ import itertools
 import pathlib
 import re
 import shutil
+import subprocess
 from collections.abc import Callable, Collection
 from dataclasses import replace
 
-from helpers.project_folder import git, write
+from helpers.project_folder import write
 from life import edits, promises, refusals
-from life.cluster import Cluster, Container
+from life.cluster import GIT, Cluster, Container
 from life.edits import Choices
 from life.project import BROKEN, PATHS, Kind, Project, files
 from life.promises import Broken, Key, Stack
@@ -19,6 +20,11 @@ HISTORIES = itertools.count(1)
 REFUSALS_MAX = 24     # of one command; each is answered by one remedy
 REPORT_SECONDS = 1.5  # after a first write, until the leader knows of it
 WAIT = "--wait-timeout 45s"
+
+
+def git(folder: pathlib.Path, *words: str) -> None:
+    subprocess.run([GIT, "-c", "user.name=ann", "-c", "user.email=ann@example.org", "-c", "maintenance.auto=false",
+                    *words], cwd=folder, check=True, env={})
 
 
 class User:
@@ -44,7 +50,7 @@ class User:
     def live(self, steps: Collection[int]) -> None:
         """Runs the steps with these numbers, from 1. Raises Broken."""
         self.folder.mkdir()
-        git(self.folder, "init", "-q", "-b", "main")
+        git(self.folder, "init", "-q", "--template=", "-b", "main")
         self.c.kinds = self.kinds
         self.commit("the first version", edits.first_project(self.c))
         self.deploy(self.production)
@@ -67,10 +73,12 @@ class User:
         return self.commits[-1]
 
     def write_files(self, folder: pathlib.Path, project: Project, name: str, message: str) -> None:
+        is_new = not (folder / "compose.yaml").exists()
         shutil.rmtree(folder / "images", ignore_errors=True)
         write(folder, files(project, name, self.prefix, self.cluster.folders, self.cluster.has_real_nodes))
-        git(folder, "add", "-A")
-        git(folder, "commit", "-q", "--allow-empty", "-m", message)
+        if is_new or self.cluster.has_real_nodes:  # otherwise compose.yaml is the only file
+            git(folder, "add", "-A")
+        git(folder, "commit", "-qa", "--allow-empty", "-m", message)
 
     def commit(self, what: str, project: Project) -> None:
         self.say(f"  commit {len(self.commits)}, {what}: {project}")
@@ -294,7 +302,7 @@ class User:
             if source.kind in (Kind.FIXED_VOLUME, Kind.FOLDER):
                 project = project.with_source(source, replace(source, kind=Kind.VOLUME))
         folder.mkdir()
-        git(folder, "init", "-q", "-b", "main")
+        git(folder, "init", "-q", "--template=", "-b", "main")
         self.write_files(folder, project, other.name, "another project")
         self.run_or_fail(f"swarm deploy {WAIT}", "another project is refused", folder)
         promises.check_rows(other, project, self.containers(other, project), self.stacks())

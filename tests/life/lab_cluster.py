@@ -2,14 +2,16 @@
 """A cluster of real daemons, with busybox containers."""
 import contextlib
 import pathlib
+import subprocess
 import time
 from collections.abc import Iterator
 from typing import Any
 
 from helpers.busybox_images import make_images
-from helpers.lab import Lab
+from helpers.cli import BIN
+from helpers.lab import Lab, UnixHTTP
 from helpers.node_folders import lab_with_folders
-from life.cluster import Cluster, Container
+from life.cluster import COMMAND_SECONDS, Cluster, Container
 from life.project import IMAGES
 
 
@@ -50,6 +52,18 @@ class LabCluster(Cluster):
 
     def wait(self, seconds: float) -> None:
         time.sleep(seconds)
+
+    def request(self, path: str) -> tuple[int, str]:
+        with contextlib.closing(UnixHTTP(self.socket, 30)) as connection:
+            connection.request("GET", path)
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+
+    def shell(self, command: str, folder: pathlib.Path) -> tuple[int, str]:
+        r = subprocess.run(["timeout", str(COMMAND_SECONDS), "sh", "-c", command], cwd=folder, stdin=subprocess.DEVNULL,
+                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
+                           env=self.environment(folder, BIN))
+        return r.returncode, r.stdout
 
 
 @contextlib.contextmanager
