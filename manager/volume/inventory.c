@@ -7,6 +7,7 @@
 #include "common/base/time.h"
 #include "common/rules/service/project_volume.h"
 #include "common/rules/service/volume_name.h"
+#include "manager/view/node/machine.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/volume/bound_volume.h"
@@ -132,9 +133,12 @@ static void compare_home(const struct inventory *x, Swarm__V1__VolumeCopy *home,
 static void compare_other(Swarm__V1__VolumeCopy *copy, const struct view_node *node,
                           const Swarm__V1__NodeVolume *reported)
 {
+    /* After a crash, a node reports identities once it has synced them. A machine that has returned reports only once. */
+    const bool stays_unknown = reported->identity == nullptr && node_has_returned(node->n);
+
     volume_edit_learn(copy, reported);
     if (reported->content != MOUNT_CONTENT(EMPTY))
-        copy->has_data |= volume_identity_is_used(reported->identity);
+        copy->has_data |= stays_unknown || volume_identity_is_used(reported->identity);
     else if (node_is_ready(node->n)) /* otherwise a task may have written since the report */
         copy->has_data = false;
 }
