@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/api/docker_deploy.h"
 #include "agent/cluster/member/member.h"
 #include "agent/image/peer/locate.h"
 #include "common/base/alloc.h"
@@ -125,6 +126,7 @@ static void on_post(struct http_request *req, void *arg)
     const char *name = NULL;
     json_t *body = NULL;
 
+    docker_deploy_mark(req);
     if (http_body_json(req, true, &body, &ignored) == 0)
         name = image_of(body); /* what is no JSON the manager refuses in its own words */
     if (name == NULL || !api_has_manager(a))
@@ -246,7 +248,14 @@ void api_image_tagged(const struct agent_api *a, const char *name, bool written)
         member_describe(a->member);
 }
 
+static void on_list(struct http_request *req, void *arg)
+{
+    docker_deploy_note_list(req);
+    api_proxy(req, arg);
+}
+
 static const struct http_route routes[] = {
+    { "GET", "/services", on_list, HTTP_BODY_STREAM, 0 },
     { "POST", "/services/create", on_post, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/{id}/update", on_post, HTTP_BODY_WHOLE, 0 },
     { "POST", "/stacks/{name}/deploy", on_deploy, HTTP_BODY_WHOLE, 0 },

@@ -157,7 +157,6 @@ static const struct http_route routes[] = {
     { "GET", "/swarm/unlockkey", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/nodes", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/nodes/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
-    { "GET", "/services", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/services/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/stacks", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/stacks/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },

@@ -10,6 +10,7 @@
 #include "common/base/macro.h"
 #include "common/json/spec_diff.h"
 #include "common/rules/host_ip.h"
+#include "common/rules/label.h"
 #include "common/rules/service/autoscale.h"
 #include "common/rules/service/exclusive.h"
 #include "common/rules/service/host_options.h"
@@ -155,7 +156,7 @@ json_t *compare_service(const json_t *stored, const json_t *wanted, const json_t
     for (size_t i = 0; i < SW_ARRAY_LEN(both); i++) {
         fill_defaults(both[i]);
         name_networks(both[i], js_get(cluster, "Networks"));
-        json_object_del(js_get(both[i], "Labels"), IMAGE_LABEL);    /* it repeats the image */
+        json_object_del(js_get(both[i], "Labels"), SW_LABEL_STACK_IMAGE); /* it repeats the image */
         json_object_del(js_get(both[i], "Labels"), SW_LABEL_BUILD); /* it describes the image */
         json_object_del(js_get(both[i], "Labels"), SW_LABEL_SKIPPED_IMAGE); /* likewise */
         js_del(both[i], TASK "ForceUpdate");                                /* a deploy keeps it */

@@ -12,7 +12,6 @@
 #include "cli/schema/normalize.h"
 
 #define STACK_LABEL "com.docker.stack.namespace"
-#define IMAGE_LABEL "com.docker.stack.image"
 
 struct compose_source {
     const char *name;    /* for messages */

@@ -12,6 +12,7 @@
 #include "cli/stackfile/check.h"
 #include "cli/stackfile/convert.h"
 #include "common/rules/host_ip.h"
+#include "common/rules/label.h"
 
 static void set_text(json_t *o, const char *key, const struct yn *v)
 {
@@ -367,7 +368,7 @@ int convert_service(struct convert *x, const char *name, const struct yn *s, jso
         return x->err->code;
     if (labels == NULL)
         labels = yn_new(YN_MAP, NULL);
-    yn_set(labels, IMAGE_LABEL, yn_string(yn_text(yn_get(s, "image")), NULL));
+    yn_set(labels, SW_LABEL_STACK_IMAGE, yn_string(yn_text(yn_get(s, "image")), NULL));
     js_set_str(spec, "Name", full);
     convert_devices(x, s, labels, spec);
     json_object_set_new(spec, "Labels", convert_labels(x, labels));

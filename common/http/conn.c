@@ -411,6 +411,14 @@ static void on_identify(void *transport, struct http_peer *out)
         peer_identify(c->l, conn_fd(c), out);
 }
 
+static uint64_t *on_note(void *transport)
+{
+    const struct conn *c = transport;
+    struct socket_state *s = socket_state_of(c->mhd);
+
+    return s != nullptr ? &s->note : nullptr;
+}
+
 static const struct http_exchange_ops conn_ops = { on_start, on_write, on_want_read, on_end };
 
 /* ---- called by libmicrohttpd ----------------------------------------------------------------- */
@@ -470,6 +478,7 @@ static enum MHD_Result first_call(struct conn *c, const char *method)
         .body_len = body_length(c),
         .can_hijack = true,
         .identify = on_identify,
+        .note = on_note,
     };
     struct sw_err err = { 0 };
     struct http_request *req = NULL;

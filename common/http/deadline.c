@@ -5,7 +5,6 @@
  * now and then. */
 #include <sys/socket.h>
 
-#include "common/base/alloc.h"
 #include "common/http/listener.h"
 #include "common/io/timer.h"
 
@@ -19,35 +18,30 @@ static void shutdown_connection(void *mhd)
         (void)shutdown(i->connect_fd, SHUT_RDWR);
 }
 
-void deadline_on_connection(void *cls, struct MHD_Connection *mhd, void **context,
-                            enum MHD_ConnectionNotificationCode what)
+void deadline_init(struct socket_state *s, const struct http_server *server,
+                   struct MHD_Connection *mhd)
 {
-    const struct http_server *s = ((struct listener *)cls)->server;
-    struct sw_timer *t;
+    s->has_deadline = server->opt.request_ms != 0;
+    if (!s->has_deadline)
+        return;
+    sw_timer_init(&s->deadline, server->loop, shutdown_connection, mhd);
+    sw_timer_start(&s->deadline, server->opt.request_ms);
+}
 
-    if (s->opt.request_ms == 0)
-        return;
-    if (what == MHD_CONNECTION_NOTIFY_CLOSED) {
-        if (*context != NULL)
-            sw_timer_fini(*context);
-        sw_free(sw_steal(*context));
-        return;
-    }
-    t = sw_calloc(1, sizeof(*t));
-    sw_timer_init(t, s->loop, shutdown_connection, mhd);
-    sw_timer_start(t, s->opt.request_ms);
-    *context = t;
+void deadline_fini(struct socket_state *s)
+{
+    if (s->has_deadline)
+        sw_timer_fini(&s->deadline);
 }
 
 void deadline_set(struct MHD_Connection *mhd, unsigned ms)
 {
-    const union MHD_ConnectionInfo *i =
-        mhd != NULL ? MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_SOCKET_CONTEXT) : NULL;
+    struct socket_state *s = socket_state_of(mhd);
 
-    if (i == NULL || i->socket_context == NULL)
+    if (s == NULL || !s->has_deadline)
         return;
     if (ms > 0)
-        sw_timer_start(i->socket_context, ms);
+        sw_timer_start(&s->deadline, ms);
     else
-        sw_timer_stop(i->socket_context);
+        sw_timer_stop(&s->deadline);
 }

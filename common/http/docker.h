@@ -23,6 +23,8 @@
 /* From swarmd to its manager, and from there to the leader and to a task's node: who has sent the
  * request, as one line of text. swarmd removes this header from the requests of clients. */
 #define DOCKER_AUTHOR_HEADER "X-Swarm-Author"
+/* From swarmd to its manager, and from there to the leader: the number that all requests of one "docker stack deploy" have. */
+#define DOCKER_DEPLOY_HEADER "X-Swarm-Deploy"
 /* The Warning header of an answer that no leader has confirmed (RFC 7234, 5.5.1). */
 #define DOCKER_STALE_WARNING "110 swarm \"no leader responds: this answer may be stale\""
 /* Registry credentials, as base64-encoded JSON. */

@@ -59,6 +59,8 @@ struct http_exchange_head {
     bool can_refuse; /* the other end understands HTTP_END_REFUSED */
     /** identify() - implements http_peer(); NULL if there is no socket. */
     void (*identify)(void *transport, struct http_peer *out);
+    /** note() - implements http_connection_note(); likewise. */
+    uint64_t *(*note)(void *transport);
 };
 
 /**

@@ -104,9 +104,19 @@ void conn_on_completed(void *cls, struct MHD_Connection *mhd, void **con_cls,
 void conn_gone(struct conn *c);
 void conn_unref(struct conn *c);
 
+struct socket_state { /* of one connection, for all its requests */
+    bool has_deadline;
+    struct sw_timer deadline;
+    uint64_t note; /* see http_connection_note() */
+};
+
+/** socket_state_of() - borrowed from @mhd, which may be NULL; or NULL (server.c). */
+struct socket_state *socket_state_of(struct MHD_Connection *mhd);
+
 /* deadline.c */
-void deadline_on_connection(void *cls, struct MHD_Connection *mhd, void **context,
-                            enum MHD_ConnectionNotificationCode what);
+void deadline_init(struct socket_state *s, const struct http_server *server,
+                   struct MHD_Connection *mhd);
+void deadline_fini(struct socket_state *s);
 /** deadline_set() - close the connection in @ms milliseconds; 0 cancels the deadline. Does nothing
  * if @mhd is NULL or the server has no request_ms. */
 void deadline_set(struct MHD_Connection *mhd, unsigned ms);

@@ -32,7 +32,7 @@ void http_router_observe(struct http_router *r, const struct http_observer *obse
  * http_replace_request_header() - make it look as if the client had sent this header exactly once
  * @value: copied; NULL only removes the header
  *
- * Call it from begin(): it invalidates what http_header() and http_headers() have returned.
+ * Call it from begin(), or first in a handler: it invalidates what http_header() and http_headers() have returned.
  */
 void http_replace_request_header(struct http_request *req, const char *name, const char *value);
 

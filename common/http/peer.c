@@ -103,6 +103,11 @@ void http_peer(const struct http_request *req, struct http_peer *out)
         req->identify(req->transport, out);
 }
 
+uint64_t *http_connection_note(const struct http_request *req)
+{
+    return req->note != nullptr ? req->note(req->transport) : nullptr;
+}
+
 const char *http_author(const struct http_request *req)
 {
     const char *text = http_header(req, DOCKER_AUTHOR_HEADER);

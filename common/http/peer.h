@@ -6,6 +6,7 @@
 #ifndef SWARM_COMMON_HTTP_PEER_H
 #define SWARM_COMMON_HTTP_PEER_H
 
+#include <stdint.h>
 #include <sys/types.h>
 
 #define HTTP_PEER_ADDRESS_MAX 48
@@ -31,6 +32,10 @@ struct http_peer {
 
 /** http_peer() - fill @out for @req, which must not be finished. Loop thread; does not block. */
 void http_peer(const struct http_request *req, struct http_peer *out);
+
+/** http_connection_note() - a number that lasts as long as the connection of @req, for a handler that relates its requests. It
+ * begins as 0. Return: borrowed until the loop runs again; NULL if @req did not arrive on a socket, or that is closed. */
+uint64_t *http_connection_note(const struct http_request *req);
 
 #define HTTP_AUTHOR_MAX 256 /* bytes */
 

@@ -502,6 +502,7 @@ int http_exchange_new(struct http_request **out, struct http_router *router,
     req->ops = ops;
     req->transport = transport;
     req->identify = head->identify;
+    req->note = head->note;
     req->begun_ns = sw_mono_ns();
     req->can_hijack = head->can_hijack;
     req->can_refuse = head->can_refuse;

@@ -44,6 +44,7 @@ struct http_request {
     const struct http_exchange_ops *ops;
     void *transport;
     void (*identify)(void *transport, struct http_peer *out);
+    uint64_t *(*note)(void *transport);
     const struct http_observer *observer; /* NULL if this request is not observed */
     void *observer_context;
 

@@ -142,9 +142,24 @@ static void on_connection(void *cls, struct MHD_Connection *mhd, void **context,
     const union MHD_ConnectionInfo *i =
         MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_CONNECTION_FD);
 
-    if (what == MHD_CONNECTION_NOTIFY_CLOSED && i != NULL)
+    if (what == MHD_CONNECTION_NOTIFY_STARTED) {
+        *context = sw_calloc(1, sizeof(struct socket_state));
+        deadline_init(*context, l->server, mhd);
+        return;
+    }
+    if (i != NULL)
         peer_forget(l->server, i->connect_fd);
-    deadline_on_connection(cls, mhd, context, what);
+    if (*context != NULL)
+        deadline_fini(*context);
+    sw_free(sw_steal(*context));
+}
+
+struct socket_state *socket_state_of(struct MHD_Connection *mhd)
+{
+    const union MHD_ConnectionInfo *i =
+        mhd != nullptr ? MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_SOCKET_CONTEXT) : nullptr;
+
+    return i != nullptr ? i->socket_context : nullptr;
 }
 
 static int listener_start(struct listener *l, int fd, struct sw_err *err)

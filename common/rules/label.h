@@ -5,6 +5,8 @@
 
 /* The name of the stack that an object or a container belongs to. */
 #define SW_LABEL_STACK "com.docker.stack.namespace"
+/* Each service from a stack file has it, with the image as it is written there. */
+#define SW_LABEL_STACK_IMAGE "com.docker.stack.image"
 /* On a service, "true" or "false": each node sends new connections to its own tasks if it has any. */
 #define SW_LABEL_PREFER_LOCAL "swarm.prefer-local"
 

@@ -148,7 +148,8 @@ static int send_request(struct forward *f, struct sw_err *err)
     /* These carry data beyond the body. */
     static const char *const headers[] = {
         DOCKER_IMAGE_DIGEST_HEADER, DOCKER_AUTH_HEADER,   "User-Agent",
-        SW_RELEASE_HEADER,          DOCKER_AUTHOR_HEADER, DOCKER_IMAGE_VOLUMES_HEADER
+        SW_RELEASE_HEADER,          DOCKER_AUTHOR_HEADER, DOCKER_IMAGE_VOLUMES_HEADER,
+        DOCKER_DEPLOY_HEADER
     };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ApiRequest *m = pb_new(&swarm__v1__api_request__descriptor);
     size_t len;

@@ -14,12 +14,12 @@
 #include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/handover.h"
 #include "manager/volume/logs/untied.h"
 #include "manager/volume/machine.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
-#include "manager/volume/rename.h"
 #include "manager/volume/replicated/record.h"
 #include "manager/volume/restored.h"
 #include "manager/volume/shared_mount.h"
@@ -344,7 +344,7 @@ static bool is_needed(const struct inventory *x, Swarm__V1__VolumeCopy *copy, bo
     /* A service that waits for a lost home, as after a rename, is not yet among its users. It may
      * not even exist yet. */
     for (size_t i = 0; !has_service && node == NULL && i < copy->n_users; i++)
-        has_service = rename_may_follow(x->view, copy->users[i]->service);
+        has_service = handover_may_follow(x->view, copy->users[i]->service);
     if (!has_service && node == NULL && copy->n_users > 0)
         has_service = shared_mount_has_service(x->view, name);
     /* Users may try "stack rm" and "stack deploy" when a task waits for a missing volume. */

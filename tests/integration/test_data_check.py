@@ -61,6 +61,31 @@ def test_renamed_database_starts_only_when_the_old_one_is_gone(lab, tmp_path):
         swarm(lab, "stack", "rm", "shop")
 
 
+def test_dockers_client_starts_a_second_writer_only_if_its_file_has_both(lab, tmp_path):
+    def deploy(*names, options=()):
+        services = {name: {**service("data:/data"), "command": ["sleep", str(9000 + len(name))]} for name in names}
+        (tmp_path / "stack.json").write_text(json.dumps({"services": services, "volumes": {"data": {}}}))
+        lab.docker("stack", "deploy", "--resolve-image=never", *options, "-c", str(tmp_path / "stack.json"), "both")
+
+    def runs(*names):
+        wait_for("the tasks", lambda: all(lab.running(f"both_{name}") for name in names))
+
+    try:
+        deploy("a", "bb")
+        runs("a", "bb")
+        deploy("a", "bb", "ccc", "dddd")  # in any order
+        runs("ccc", "dddd")
+        deploy("renamed", "bb", "ccc", "dddd")
+        lab.docker("service", "update", "--detach", "--label-add=owner=me", "both_a")
+        wait_for("the reason", lambda: any("waiting until service both_a is removed" in t["Status"].get("Err", "")
+                                           for t in lab.tasks("both_renamed")))
+        assert [t.get("NodeID") for t in lab.tasks("both_renamed")] == [None]
+        deploy("renamed", "bb", "ccc", "dddd", options=["--prune"])
+        runs("renamed")
+    finally:
+        swarm(lab, "stack", "rm", "both")
+
+
 def service(*volumes, **deploy):
     return {"image": "busybox:1", "command": ["sleep", "9999"], "volumes": volumes, "stop_grace_period": "0s",
             "deploy": {"update_config": {"monitor": "1ms"}, **deploy}}

@@ -15,7 +15,6 @@ import pytest
 
 from helpers import snapshots
 from helpers.cli import SWARM, swarm
-from helpers.clocks import Clocks
 from helpers.lab import Lab, make_lab, wait_for
 from helpers.node_folders import lab_with_folders
 from helpers.remedies import command, find, label, obey, problem_text
@@ -238,26 +237,6 @@ def test_replicas_continue_with_copies_of_their_former_volumes(lab: Lab) -> None
                  fails=True).stderr
     obey(lab, said, "continue")
     wait_for("each replica with its data", lambda: logs(lab, "parts") == ["1\n1\n", "2\n2\n"])
-
-
-@pytest.mark.slow
-def test_old_service_is_removed_after_its_update_has_released_the_renamed_one() -> None:
-    """Docker's client does not name the dropped services, so one counts as dropped after five minutes."""
-    lab, stack = make_lab("remrename", 1), "--label=com.docker.stack.namespace=app"
-    clocks = Clocks(lab)
-    try:
-        create(lab, "app_old", "source=app_data,", stack)
-        wait_log(lab, "app_old", 1)
-        lab.run("kill", 1, "all")
-        clocks.start(1, 600)
-        wait_log(lab, "app_old", 1, 1)
-        assert "waiting until service app_old is removed" in create(lab, "app_new", "source=app_data,", stack)
-        said = update(lab, "app_old", "--label-add=owner=me")
-        swarm(lab, "service", "rm", find(r"no longer waits for service (\w+).* remove the old one", said))
-        wait_log(lab, "app_new", 1, 1, 1)
-    finally:
-        lab.down()
-        shutil.rmtree(clocks.dir)
 
 
 # ---- several writers ----

@@ -12,7 +12,6 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
-#include "common/rules/service/program.h"
 #include "common/rules/service/project_labels.h"
 #include "common/rules/task_status.h"
 #include "proto/data_mount.h"
@@ -209,17 +208,6 @@ static int64_t last_use_ns(const struct written_volume *v, uint64_t service)
     return last_ns;
 }
 
-/* True if @a and @b belong to one service, which may have been created again or renamed. */
-static bool is_same_service(const struct unit *a, const struct unit *b)
-{
-    const Swarm__V1__ContainerSpec *x = unit_container(a);
-    const Swarm__V1__ContainerSpec *y = unit_container(b);
-
-    return strcmp(task_assigned(a->task)->service_name, task_assigned(b->task)->service_name) ==
-               0 ||
-           sw_program_is_same(SW_PROGRAM_OF(x), SW_PROGRAM_OF(y));
-}
-
 static bool must_wait_for(const struct volume_user *user, const struct volume_user *other,
                           const struct written_volume *v, int64_t last_ns)
 {
@@ -228,7 +216,8 @@ static bool must_wait_for(const struct volume_user *user, const struct volume_us
 
     if (other->stop_seq > user->start_seq || last_ns == IN_USE_NOW)
         return false;
-    if (v->name[0] == '/' && !is_same_service(user->unit, other->unit))
+    if (v->name[0] == '/' && b->desired == SWARM__V1__TASK_STATE__TASK_SHUTDOWN &&
+        strcmp(a->service_name, b->service_name) != 0)
         return false;
     if (a->service == b->service && a->slot == b->slot)
         return true;

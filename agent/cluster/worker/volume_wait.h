@@ -6,7 +6,7 @@
  *
  * 1. Only named volumes that both tasks mount read-write are considered. A bind mount counts as
  *    such a volume between tasks whose services have the same name. Unless it is a system path, it
- *    also does between tasks that run the same program, as after a rename. A slot volume counts
+ *    also does if the stopping task is being removed, as after a rename. A slot volume counts
  *    under its name even while it is anonymous, and is then awaited until it has been examined.
  * 2. A task waits only for tasks that were already stopping when it became ready to start. Those
  *    wait for nothing, so there is no deadlock.

@@ -9,6 +9,7 @@
 #include "cli/project/path.h"
 #include "cli/spec/imageref.h"
 #include "cli/spec/platform.h"
+#include "common/rules/label.h"
 #include "common/rules/service/project_labels.h"
 
 #define IMAGE     "TaskTemplate.ContainerSpec.Image"
@@ -162,7 +163,7 @@ static void pin_resolved(struct deploy_images *images, json_t *spec, const char 
 
 static const char *image_in_file(const json_t *spec)
 {
-    return cmd_label(spec, IMAGE_LABEL);
+    return cmd_label(spec, SW_LABEL_STACK_IMAGE);
 }
 
 /* "service update --image" leaves the label as it is. */

@@ -40,6 +40,7 @@ typedef void control_done(void *arg, const char *id, const struct sw_err *err);
 struct control_origin {
     const char *author;  /* for the history; copied. NULL: unknown */
     const char *dropped; /* see manager/volume/rename.h; borrowed during the call */
+    uint64_t deploy;     /* see manager/volume/rename.h */
 };
 /** control_service_create() - create a service, for a request from @by. */
 [[nodiscard]] int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
@@ -54,6 +55,7 @@ struct control_service_update {
     uint64_t to; /* with @rollback: this version of the history instead; @version is then ignored */
     const char *author;  /* for the history; copied. NULL: unknown */
     const char *dropped; /* see manager/volume/rename.h; copied */
+    uint64_t deploy;     /* see manager/volume/rename.h */
     /* Only the mode, ForceUpdate with its image digest, and the credentials are taken from @spec. The
      * stored specification gets no new defaults. */
     bool only_scales;

@@ -354,7 +354,7 @@ Swarm__V1__Service *control_new_service(const struct view *v, Swarm__V1__Service
             s->job_status->last_execution_ns = (uint64_t)sw_now_ns();
     }
     creation_begin(s, sw_now_ns());
-    rename_begin(v, s, by->dropped, sw_now_ns());
+    rename_begin(v, s, (struct rename_file){ by->dropped, by->deploy });
     return s;
 }
 
@@ -593,6 +593,7 @@ struct update {
     uint64_t to;
     char *author;
     char *dropped;
+    uint64_t deploy;
     bool only_scales;
 };
 
@@ -793,6 +794,7 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     const struct view_service *vs = view_as_service(o);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = NULL;
     Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
+    const struct rename_file file = { u->dropped, u->deploy };
     Swarm__V1__Service *copy;
     int r = requested_spec(u, o, &next, err);
 
@@ -813,9 +815,8 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     change.restored = u->to;
     change.author = u->author;
     copy = control_respecify(x, vs, sw_steal(next), &change);
-    rename_continue(c->view, copy, vs->s, u->dropped);
-    if (!u->rollback)
-        rename_note_update(c->view, vs, copy->spec, sw_now_ns(), x);
+    rename_continue(c->view, copy, vs->s, file);
+    rename_end_waits_for(c->view, vs, file, x);
     if (copy->stopped_ns != 0 && copy->job_status != NULL && copy->cron == NULL)
         return sw_err_set(err, SW_E_CONFLICT, CONTROL_STOPPED_JOB_TEXT,
                           copy->spec->annotations->name);
@@ -829,8 +830,8 @@ int control_service_update(struct control *c, const struct control_service_updat
     char *author = sw_strdup(u->author != NULL ? u->author : "");
     struct update *op = sw_malloc(sizeof(*op));
 
-    *op = (struct update){ u->version, u->rollback,           u->spec,       u->to,
-                           author,     sw_strdup(u->dropped), u->only_scales };
+    *op = (struct update){ u->version, u->rollback,           u->spec,   u->to,
+                           author,     sw_strdup(u->dropped), u->deploy, u->only_scales };
     return control_change(c, &how, u->what, op, done, arg, err);
 }
 

@@ -260,7 +260,7 @@ static int update(struct control *c, struct txn *x, const struct view_service *s
     if (is_restart)
         edit->restarts = s->s->restarts + 1;
     p->is_changed = edit->spec_version != s->s->spec_version;
-    rename_continue(c->view, edit, s->s, p->by.dropped);
+    rename_continue(c->view, edit, s->s, (struct rename_file){ .dropped = p->by.dropped });
     if (p->skips)
         control_skip_run(edit, s->s);
     if (edit->stopped_ns != 0 && edit->job_status != NULL && edit->cron == NULL)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/http/peer.h"
 #include "common/json/member.h"
@@ -401,10 +402,19 @@ static bool refuse_rollback_for_data(const struct api *a, struct http_request *r
     return false;
 }
 
+/* Return: as rename_file.deploy. */
+static uint64_t deploy_of(const struct http_request *req)
+{
+    const char *number = http_header(req, DOCKER_DEPLOY_HEADER);
+
+    return number != nullptr ? sw_uint_or(number, 0) : 0;
+}
+
 static void create(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
-    const struct control_origin by = { http_author(req), http_query(req, "dropped") };
+    const uint64_t deploy = deploy_of(req);
+    const struct control_origin by = { http_author(req), http_query(req, "dropped"), deploy };
     Swarm__V1__ServiceSpec *spec;
     struct api *a = arg;
     struct api_write *w;
@@ -425,9 +435,10 @@ static void create(struct http_request *req, void *arg)
         return;
     }
     w = api_write_new(a, req, api_ok_created);
-    api_write_warn(w, api_service_warnings(
-                          a, &(struct api_service_request){
-                                 .spec = spec, .ignored = &warnings, .dropped = by.dropped }));
+    api_write_warn(w, api_service_warnings(a, &(struct api_service_request){ .spec = spec,
+                                                                             .ignored = &warnings,
+                                                                             .dropped = by.dropped,
+                                                                             .deploy = deploy }));
     if (control_service_create(a->control, spec, &by, api_create_done, w, &err) < 0)
         api_refuse(w, &err);
 }
@@ -435,12 +446,14 @@ static void create(struct http_request *req, void *arg)
 static void update(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+    const uint64_t deploy = deploy_of(req);
     const char *rollback = http_query(req, "rollback");
     struct control_service_update u = { .what = http_arg(req, "id"),
                                         .rollback =
                                             rollback != NULL && strcmp(rollback, "previous") == 0,
                                         .author = http_author(req),
-                                        .dropped = http_query(req, "dropped") };
+                                        .dropped = http_query(req, "dropped"),
+                                        .deploy = deploy };
     struct api *a = arg;
     struct view_object *o = NULL;
     struct api_write *w;
@@ -477,7 +490,8 @@ static void update(struct http_request *req, void *arg)
             w, api_service_warnings(a, &(struct api_service_request){ .service = view_as_service(o),
                                                                       .spec = u.spec,
                                                                       .ignored = &warnings,
-                                                                      .dropped = u.dropped }));
+                                                                      .dropped = u.dropped,
+                                                                      .deploy = deploy }));
     else
         api_rollback_warn(a, w, view_as_service(o), view_as_service(o)->s->previous_spec);
     if (control_service_update(a->control, &u, api_done, w, &err) < 0)

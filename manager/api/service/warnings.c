@@ -229,6 +229,7 @@ json_t *api_service_warnings(const struct api *a, const struct api_service_reque
                                       .service = r->service,
                                       .next = spec,
                                       .dropped = r->dropped,
+                                      .deploy = r->deploy,
                                       .prunes = r->prunes },
                &data);
     for (size_t i = 0; i < data.warnings.n; i++)

@@ -10,7 +10,8 @@ struct api_service_request {            /* all borrowed */
     const Swarm__V1__ServiceSpec
         *spec; /* after api_zones_attach(); has a container but need not be valid */
     const struct sw_strs *ignored; /* the warnings of codec_read_request() */
-    const char *dropped;           /* as for rename_begin() */
+    uint64_t deploy;               /* as in struct rename_file */
+    const char *dropped;           /* likewise */
     bool prunes;                   /* those services will be removed */
     bool secrets_change;           /* the same deploy creates or changes secrets first */
     bool omits_reported; /* the warnings that the stored service has too, and GET /status reports */

@@ -7,6 +7,7 @@
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
+#include "manager/volume/handover.h"
 #include "manager/volume/rename.h"
 #include "manager/volume/shared_mount.h"
 #include "proto/pb.h"
@@ -108,7 +109,7 @@ static bool takes_from(const struct view *v, const Swarm__V1__ServiceSpec *next,
     if (!shares_port(next->endpoint, old->endpoint) && shared_mount_find(old, next) == NULL)
         return false;
     s = view_service_by_name(v, next->annotations->name);
-    return s == NULL || rename_position(s->s, removed->meta->key) < s->s->n_renamed_from ||
+    return s == NULL || rename_waits_for(s->s, removed->meta->key) ||
            (shares_port(next->endpoint, old->endpoint) &&
             !shares_port(s->s->spec->endpoint, old->endpoint)) ||
            (shared_mount_find(old, next) != NULL && shared_mount_find(old, s->s->spec) == NULL);
@@ -123,12 +124,12 @@ static void pass_folders(struct volume_batch *b, const Swarm__V1__StackManifest 
         const Swarm__V1__ServiceSpec *next = spec_at(b->view, m, i);
         size_t n_old = 0;
 
-        if (!rename_is_successor(b->view, next, old->s))
+        if (!handover_is_successor(b->view, next, old->s))
             continue;
         for (size_t k = 0; k < others->n; k++)
-            n_old += rename_is_successor(b->view, next, view_service(b->view, others->v[k])->s);
+            n_old += handover_is_successor(b->view, next, view_service(b->view, others->v[k])->s);
         if (n_old == 1)
-            rename_pass_folders(b, old, next);
+            handover_folders(b, old, next);
     }
 }
 

@@ -7,7 +7,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
-#include "common/rules/service/program.h"
 #include "common/rules/task_status.h"
 #include "manager/view/job/one_off.h"
 #include "manager/view/predicates.h"
@@ -59,15 +58,12 @@ static char *source_key(const Swarm__V1__Mount *m, const char *service, uint64_t
                       : sw_asprintf("volume %s", m->source);
 }
 
-/* A service that was renamed has the same image. Return: NULL unless @m binds a path that can hold data. */
-static char *program_key(const Swarm__V1__Mount *m, const Swarm__V1__ContainerSpec *c)
+/* For the tasks of removed services, as after a rename. Return: NULL unless @m binds a path that can hold data. */
+static char *folder_key(const Swarm__V1__Mount *m)
 {
-    SW_CLEANUP(sw_free_ptr) char *image = NULL;
-
-    if (data_mount_kind(m) != DATA_MOUNT_BIND || is_template(m))
-        return NULL;
-    image = sw_program_image_name(c->image);
-    return sw_asprintf("image %s %s", image, m->source);
+    return data_mount_kind(m) == DATA_MOUNT_BIND && !is_template(m)
+               ? sw_asprintf("folder %s", m->source)
+               : NULL;
 }
 
 /* ---- the index ------------------------------------------------------------------------------- */
@@ -160,7 +156,7 @@ static void writer_add(struct stopping_writers *w, const Swarm__V1__Task *t, con
         if (!is_writable(c->mounts[i]) || !may_be_remote(c->mounts[i], node))
             continue;
         writer_add_source(w, writer, source_key(c->mounts[i], service, t->slot));
-        writer_add_source(w, writer, program_key(c->mounts[i], c));
+        writer_add_source(w, writer, folder_key(c->mounts[i]));
     }
 }
 
@@ -246,22 +242,22 @@ bool stopping_writers_check(struct stopping_writers *w, const struct filter_run 
     for (size_t i = 0; i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
         SW_CLEANUP(sw_free_ptr) char *key = NULL;
-        SW_CLEANUP(sw_free_ptr) char *program = NULL;
+        SW_CLEANUP(sw_free_ptr) char *folder = NULL;
         const struct view_task *writer;
         const struct source *by_name;
-        const struct source *by_program;
+        const struct source *by_folder;
 
         if (!is_writable(m))
             continue;
         key = source_key(m, f->svc->msg->spec->annotations->name, t->t->slot);
-        program = program_key(m, c);
+        folder = folder_key(m);
         by_name = sw_strmap_get(&w->by_source, key);
-        by_program = program != NULL ? sw_strmap_get(&w->by_source, program) : NULL;
-        if ((by_name == NULL && by_program == NULL) || (!is_template(m) && has_active_task(f->svc)))
+        by_folder = folder != NULL ? sw_strmap_get(&w->by_source, folder) : NULL;
+        if ((by_name == NULL && by_folder == NULL) || (!is_template(m) && has_active_task(f->svc)))
             continue;
         writer = by_name != NULL ? find_writer(w, f->view, by_name, false, now_ns) : NULL;
-        if (writer == NULL && by_program != NULL)
-            writer = find_writer(w, f->view, by_program, true, now_ns);
+        if (writer == NULL && by_folder != NULL)
+            writer = find_writer(w, f->view, by_folder, true, now_ns);
         if (writer != NULL) {
             sw_buf_printf(why, "waiting for volume %s: task %s" SW_TASK_WAIT_STOPPING " on %s",
                           m->source, writer->o->id, view_node_name(writer->node));

@@ -9,7 +9,7 @@
  *   The mount is read-write and                   The new task waits for a stopping task
  *   a volume with a driver or driver options      of any service that has this volume
  *   a bind mount                                  with this path, of a service of the same name, or of
- *                                                 a removed one with the same image name
+ *                                                 a removed one unless it is a system path
  *   either, and its source is a template          of the same service name and slot
  *
  * In the first two cases it does not wait if its service has another task on a node, because the

@@ -45,7 +45,7 @@ struct data_deploy {
     /* Each has a container, but need not be valid. It updates the service that has its name, if any. */
     Swarm__V1__ServiceSpec *const *specs;
     size_t n_specs;
-    const char *dropped; /* as for rename_begin() */
+    const char *dropped; /* as in struct rename_file */
     bool prunes;         /* those services will be removed first */
     enum data_deploy_scope {
         DATA_DEPLOY_REQUEST, /* other services of the stack may be changed next */
@@ -81,8 +81,9 @@ struct data_change {
     const struct view_service *service; /* NULL if it is being created */
     const Swarm__V1__ServiceSpec *next; /* has a container, but need not be valid */
     bool rollback;
-    const char *dropped; /* as for rename_begin() */
+    const char *dropped; /* as in struct rename_file */
     bool prunes;         /* those services will be removed first */
+    uint64_t deploy;     /* as in struct rename_file */
 
     const struct view_node *node;
     const Swarm__V1__NodeSpec *next_node; /* NULL: a removal */

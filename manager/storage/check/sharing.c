@@ -54,23 +54,6 @@ static bool only_reads(const struct view_service *s, const char *path)
     return is_known;
 }
 
-static void check_released(const struct data_change *c, struct data_answer *a)
-{
-    const struct view_service *s = NULL;
-
-    while ((s = rename_next_released(c->view, c->service, c->next, c->now_ns, s)) != NULL) {
-        const Swarm__V1__Mount *m = shared_mount_find(c->next, s->s->spec);
-        SW_CLEANUP(sw_free_ptr) char *place = m != NULL ? shared_mount_describe(m) : NULL;
-
-        if (m != NULL)
-            check_warn(a, sw_asprintf("service %s no longer waits for service %s, and both "
-                                      "write to %s. If one replaces the other, remove the "
-                                      "old one",
-                                      s->s->spec->annotations->name, c->next->annotations->name,
-                                      place));
-    }
-}
-
 /* @next: the service as it would be stored. */
 static void check_mount(const struct data_change *c, const Swarm__V1__Service *next,
                         const Swarm__V1__Mount *m, struct data_answer *a)
@@ -84,7 +67,7 @@ static void check_mount(const struct data_change *c, const Swarm__V1__Service *n
         const char *its_stack = view_label(s->s->spec->annotations, SW_LABEL_STACK);
 
         if (s == c->service || !shared_mount_is_written_by(s->s->spec, m) ||
-            rename_position(next, s->o->key) < next->n_renamed_from)
+            rename_waits_for(next, s->o->key))
             continue;
         if (rename_is_dropped(c->view, c->dropped, s->o->key)
                 ? c->prunes
@@ -106,13 +89,14 @@ void warn_of_sharing(const struct data_change *c, struct data_answer *a)
     const Swarm__V1__ContainerSpec *container = c->next->task->container;
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
     Swarm__V1__Service stored = SWARM__V1__SERVICE__INIT;
+    const struct rename_file file = { c->dropped, c->deploy };
     Swarm__V1__ServiceSpec spec = *c->next;
 
     stored.spec = &spec;
     if (c->service == NULL)
-        rename_begin(c->view, &stored, c->dropped, c->now_ns);
+        rename_begin(c->view, &stored, file);
     else
-        rename_continue(c->view, &stored, c->service->s, c->dropped);
+        rename_continue(c->view, &stored, c->service->s, file);
     if (!c->prunes && rename_holds(c->view, &stored, &why))
         check_warn(a,
                    sw_asprintf("service %s is %s", c->next->annotations->name, sw_buf_str(&why)));
@@ -123,8 +107,6 @@ void warn_of_sharing(const struct data_change *c, struct data_answer *a)
             (c->service == NULL || !shared_mount_is_written_by(c->service->s->spec, m)))
             check_mount(c, &stored, m, a);
     }
-    if (c->service != NULL && !c->rollback)
-        check_released(c, a);
     sw_free(stored.renamed_from);
 }
 

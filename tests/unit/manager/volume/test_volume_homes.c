@@ -933,6 +933,25 @@ static void services_that_are_pinned_to_different_nodes_have_a_folder_each(void 
     assert_runs(other, 1, 2, "logs");
 }
 
+/* After a crash, a node lists its volumes without identities until it has synced them again. */
+static void machine_that_returns_without_identities_holds_the_volume(void **)
+{
+    const uint64_t db = deploy_db(NAMED, NULL);
+    Swarm__V1__Node *original = pb_clone(view_node(m.view, n[0])->n);
+
+    pb_free(sw_steal(original->meta));
+    pb_free(original->certificate);
+    original->certificate = pb_new(&swarm__v1__node_certificate__descriptor);
+    original->status->state = SWARM__V1__NODE_STATE__NODE_DOWN;
+    original->description->machine_id = 0;
+    pb_set_string(&original->description->hostname, "original");
+    pb_free(sw_steal(original->description->volumes[0]->identity));
+    (void)model_create(&m, VIEW_NODE, original);
+    elapse(10);
+    assert_int_equal(runs_on(db, 1), NOWHERE);
+    assert_non_null(strstr(task(db, 1)->status->err, "original has other data"));
+}
+
 static uint64_t deploy_renamed(Swarm__V1__Service *s, uint64_t former)
 {
     s->renamed_from = sw_calloc(1, sizeof(former));
@@ -1223,6 +1242,7 @@ int main(void)
         M(slot_volume_that_is_listed_only_between_two_steps_delays_no_task),
         M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),
+        M(machine_that_returns_without_identities_holds_the_volume),
         M(renamed_service_waits_for_its_folder_on_an_excluded_node),
         M(renamed_service_still_waits_for_its_folder_when_the_rename_is_undone),
         WITH(NAMED, renamed_service_waits_for_its_data_on_a_removed_node),

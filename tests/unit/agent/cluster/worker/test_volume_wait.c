@@ -320,29 +320,23 @@ static void renamed_service_waits_for_its_bind_mount(void **state)
 
     add_binding_task(&old, 1, TEXT("db"), "/srv/db");
     assign(&old, STATE(REMOVE));
-    add_binding_task(&next, 2, TEXT("postgres"), "/srv/db");
+    init_binding_task(&next, 2, TEXT("postgres"), "/srv/db");
+    next.container.image = TEXT("shop_postgres:1");
+    assign(&next, STATE(RUNNING));
     assert_false(is_running(&next));
     assert_string_equal(w->why, "waiting for volume /srv/db: task task1 is still stopping");
     exit_task(&old);
     assert_true(is_running(&next));
 }
 
-static void other_program_does_not_wait_for_a_bind_mount(void **state)
+static void bind_mount_of_another_service_that_is_updated_is_not_waited_for(void **)
 {
-    struct test_task worker, web, monitor;
+    struct test_task worker, web;
 
-    (void)state;
     add_binding_task(&worker, 1, TEXT("worker"), "/srv/media");
-    assign(&worker, STATE(REMOVE));
-    init_binding_task(&web, 2, TEXT("web"), "/srv/media");
-    web.container.args = (char *[]){ TEXT("serve") };
-    web.container.n_args = 1;
-    assign(&web, STATE(RUNNING));
+    assign(&worker, STATE(SHUTDOWN));
+    add_binding_task(&web, 2, TEXT("web"), "/srv/media");
     assert_true(is_running(&web));
-    init_binding_task(&monitor, 3, TEXT("monitor"), "/srv/media");
-    monitor.container.image = TEXT("monitor:1");
-    assign(&monitor, STATE(RUNNING));
-    assert_true(is_running(&monitor));
 }
 
 static void system_path_is_waited_for_only_by_a_service_of_the_same_name(void **state)
@@ -378,7 +372,7 @@ int main(void)
         WORLD_CASE(services_that_share_a_volume_are_updated_independently),
         WORLD_CASE(services_that_alternate_on_a_volume_wait_for_each_other),
         WORLD_CASE(renamed_service_waits_for_its_bind_mount),
-        WORLD_CASE(other_program_does_not_wait_for_a_bind_mount),
+        WORLD_CASE(bind_mount_of_another_service_that_is_updated_is_not_waited_for),
         WORLD_CASE(system_path_is_waited_for_only_by_a_service_of_the_same_name),
     };
 

@@ -148,6 +148,7 @@ static void bind_mount_is_compared_only_within_a_service_name(void **state)
 static void expired_writer_of_the_same_name_does_not_hide_a_renamed_one(void **state)
 {
     uint64_t files, old, next;
+    Swarm__V1__Service *built;
 
     (void)state;
     (void)start_and_remove("archive", BIND, "/srv/files");
@@ -157,7 +158,9 @@ static void expired_writer_of_the_same_name_does_not_hide_a_renamed_one(void **s
     old = model_in_slot(&m, files, 1);
     model_report(&m, old, TASK_STATE(RUNNING));
     model_delete(&m, files);
-    next = create(writer("archive", 1, BIND, "/srv/files"));
+    built = writer("archive", 1, BIND, "/srv/files");
+    pb_set_string(&built->spec->task->container->image, "shop_archive:1");
+    next = create(built);
     assert_true(waits(next, 1));
     stop(old);
     assert_false(waits(next, 1));

@@ -196,7 +196,7 @@ static uint64_t deploy(Swarm__V1__Service *s, const char *dropped)
 {
     uint64_t key;
 
-    rename_begin(m.view, s, dropped, m.now_ns);
+    rename_begin(m.view, s, (struct rename_file){ .dropped = dropped });
     key = model_create(&m, VIEW_SERVICE, s);
     run();
     return key;
@@ -1603,49 +1603,80 @@ static void file_that_has_both_services_again_ends_the_wait(void **state)
     expect(ask_about(with("s_pg", "data"), NULL), "is waiting until service s_db is removed");
     assert_string_equal(ask_about(with("s_pg", "data"), ""), "");
     s = model_edit(&m, pg);
-    rename_continue(m.view, s, view_service(m.view, pg)->s, "");
+    rename_continue(m.view, s, view_service(m.view, pg)->s, (struct rename_file){ .dropped = "" });
     model_update(&m, s);
     run();
     assert_true(runs(pg));
 }
 
-static void note_update(uint64_t service)
+/* A service of the file in the "docker stack deploy" with that @number. */
+static uint64_t docker_creates(Swarm__V1__Service *s, uint64_t number)
 {
-    struct txn *x = model_begin(&m);
-    const struct view_service *s = view_service(m.view, service);
+    Swarm__V1__Annotations *a = s->spec->annotations;
+    uint64_t key;
 
-    rename_note_update(m.view, s, s->s->spec, m.now_ns, x);
-    (void)txn_edit_service(x, s);
+    label_list_add(&a->n_labels, &a->labels, SW_LABEL_STACK_IMAGE, s->spec->task->container->image);
+    rename_begin(m.view, s, (struct rename_file){ .deploy = number });
+    key = model_create(&m, VIEW_SERVICE, s);
+    run();
+    return key;
+}
+
+static void docker_updates(uint64_t service, uint64_t number)
+{
+    const struct rename_file file = { .deploy = number };
+    const struct view_service *s = view_service(m.view, service);
+    struct txn *x = model_begin(&m);
+
+    rename_continue(m.view, txn_edit_service(x, s), s->s, file);
+    rename_end_waits_for(m.view, s, file, x);
     model_commit(&m, x);
     run();
 }
 
-static void rename_by_dockers_client_is_presumed_unless_the_deploy_updates_both(void **state)
+static void service_of_dockers_client_waits_until_one_deploy_has_both(void **)
 {
-    uint64_t db = deploy(with("s_db", "data"), NULL);
-    Swarm__V1__Service *forced = with("s_db", "data");
-    uint64_t twin, pg;
+    const uint64_t db = docker_creates(with("s_db", "data"), 1);
+    uint64_t other, pg;
 
-    (void)state;
-    twin = deploy(with("s_twin", "data"), NULL);
-    assert_true(runs(twin));
-    model_delete(&m, twin);
-    pass(600);
-    assert_true(runs(deploy(with("t_db", "data"), NULL)));
-    twin = deploy(with("s_twin", "data"), NULL);
-    assert_false(runs(twin));
-    forced->spec->task->force_update = 1;
-    assert_string_equal(ask_about(forced, NULL), "");
-    expect(ask_about(with("s_db", "data"), NULL),
-           "service s_twin no longer waits for service s_db");
-    note_update(db);
-    assert_true(runs(twin));
-    model_delete(&m, twin);
-    pass(600);
-    pg = deploy(with("s_pg", "data"), NULL);
-    pass(600);
-    note_update(db);
+    assert_true(runs(other = docker_creates(with("s_twin", "data"), 1)));
+    model_delete(&m, other);
+    assert_true(runs(docker_creates(with("t_db", "data"), 2)));
+    docker_updates(db, 3);
+    assert_true(runs(other = docker_creates(with("s_after", "data"), 3)));
+    model_delete(&m, other);
+    assert_false(runs(other = docker_creates(with("s_before", "data"), 4)));
+    docker_updates(db, 4);
+    assert_true(runs(other));
+    model_delete(&m, other);
+
+    /* At once, and with another image. Neither "service update" nor a deploy of the former file ends the wait. */
+    assert_false(runs(pg = docker_creates(imaged(with("s_pg", "data"), "s_pg:latest"), 5)));
+    docker_updates(db, 0);
+    docker_updates(pg, 0);
+    docker_updates(db, 6);
     assert_false(runs(pg));
+    docker_updates(pg, 6);
+    assert_true(runs(pg));
+}
+
+static Swarm__V1__Service *as_job(Swarm__V1__Service *s)
+{
+    pb_free(s->spec->replicated);
+    s->spec->mode_case = SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
+    s->spec->replicated_job = pb_new(&swarm__v1__replicated_job_mode__descriptor);
+    s->spec->replicated_job->max_concurrent = s->spec->replicated_job->total_completions = 1;
+    s->job_status = pb_new(&swarm__v1__job_status__descriptor);
+    return s;
+}
+
+static void job_that_has_left_the_file_holds_only_a_job(void **)
+{
+    const uint64_t seed = deploy(as_job(with("s_seed", "data")), "");
+    const uint64_t fill = deploy(as_job(with("s_fill", "data")), "s_seed");
+
+    assert_true(rename_waits_for(view_service(m.view, fill)->s, seed));
+    assert_true(runs(deploy(with("s_db", "data"), "s_seed")));
 }
 
 static void update_of_the_old_service_does_not_end_a_known_rename(void **state)
@@ -1654,7 +1685,7 @@ static void update_of_the_old_service_does_not_end_a_known_rename(void **state)
     uint64_t pg = deploy(with("s_pg", "data"), "s_db");
 
     (void)state;
-    note_update(db);
+    docker_updates(db, 1);
     assert_false(runs(pg));
 }
 
@@ -1747,7 +1778,8 @@ int main(void)
         T(renamed_service_waits_until_the_old_one_is_gone),
         T(writer_waits_for_any_service_that_has_left_the_file),
         T(file_that_has_both_services_again_ends_the_wait),
-        T(rename_by_dockers_client_is_presumed_unless_the_deploy_updates_both),
+        T(service_of_dockers_client_waits_until_one_deploy_has_both),
+        T(job_that_has_left_the_file_holds_only_a_job),
         T(update_of_the_old_service_does_not_end_a_known_rename),
         T(renamed_service_waits_for_the_stopping_task_in_its_folder),
     };
