@@ -7,7 +7,7 @@
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
-#include "manager/volume/handover.h"
+#include "manager/volume/place/handover.h"
 #include "manager/volume/rename.h"
 #include "manager/volume/shared_mount.h"
 #include "proto/pb.h"

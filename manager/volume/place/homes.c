@@ -4,8 +4,8 @@
 
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
-#include "manager/volume/handover.h"
 #include "manager/volume/node_mounts.h"
+#include "manager/volume/place/handover.h"
 #include "manager/volume/place/parts.h"
 #include "manager/volume/policy.h"
 #include "proto/pb.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/volume/handover.h"
+#include "manager/volume/place/handover.h"
 
 #include <ctype.h>
 #include <string.h>

@@ -4,8 +4,8 @@
  * A volume has one home, so any service that names it finds the data. A path of the host exists on each machine, and
  * constraints may keep two services with that path apart. The stack's data must not be lost in that way: if "db" has
  * written to /srv/db on node2 and becomes "pg" with a constraint to node1, "pg" waits for the folder on node2. */
-#ifndef SWARM_MANAGER_VOLUME_HANDOVER_H
-#define SWARM_MANAGER_VOLUME_HANDOVER_H
+#ifndef SWARM_MANAGER_VOLUME_PLACE_HANDOVER_H
+#define SWARM_MANAGER_VOLUME_PLACE_HANDOVER_H
 
 #include "manager/volume/batch.h"
 
