@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/client/process.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +12,6 @@
 #include <unistd.h>
 
 #include "cli/client/os.h"
-#include "common/base/array.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
@@ -26,64 +23,6 @@
 #define EXIT_POLL_MS   2   /* the same, once they are closed */
 #define TERM_WAIT_MS   2000
 
-#ifdef __APPLE__
-extern char **environ;
-#endif
-
-static bool has_name(const char *const *variables, const char *variable)
-{
-    const size_t len = strcspn(variable, "=");
-
-    for (; variables != nullptr && *variables != nullptr; variables++) {
-        if (strcspn(*variables, "=") == len && strncmp(*variables, variable, len) == 0)
-            return true;
-    }
-    return false;
-}
-
-/* Return: the environment of the child, for sw_free(). Its strings are borrowed. */
-static char **environment_for(const struct process_options *o)
-{
-    const char *const one[] = { o->variable, nullptr };
-    const char *const *const added[] = { one, o->variables };
-    char **all = nullptr;
-    size_t n = 0;
-
-    for (char **own = environ; own != nullptr && *own != nullptr; own++) {
-        sw_array_grow(all, n, 1);
-        if (!has_name(one, *own) && !has_name(o->variables, *own))
-            all[n++] = *own;
-    }
-    for (size_t i = 0; i < SW_ARRAY_LEN(added); i++) {
-        for (const char *const *v = added[i]; v != nullptr && *v != nullptr; v++) {
-            sw_array_grow(all, n, 1);
-            if (strchr(*v, '=') != nullptr)
-                all[n++] = (char *)(uintptr_t)*v;
-        }
-    }
-    sw_array_grow(all, n, 1);
-    all[n] = nullptr;
-    return all;
-}
-
-/* @fds: its standard streams. Return: the child, or -1. */
-static pid_t spawn(const char *const *argv, char *const *environment, const int fds[static 3])
-{
-    posix_spawn_file_actions_t actions;
-    pid_t pid = -1;
-    int r = posix_spawn_file_actions_init(&actions);
-
-    if (r != 0)
-        return -1;
-    for (int i = 0; r == 0 && i < 3; i++)
-        r = posix_spawn_file_actions_adddup2(&actions, fds[i], i);
-    if (r == 0)
-        r = posix_spawnp(&pid, argv[0], &actions, nullptr, (char *const *)(uintptr_t)argv,
-                         environment);
-    (void)posix_spawn_file_actions_destroy(&actions);
-    return r == 0 ? pid : -1;
-}
-
 int process_start(struct process *p, const char *const *argv, struct process_options o,
                   struct sw_err *err)
 {
@@ -93,21 +32,14 @@ int process_start(struct process *p, const char *const *argv, struct process_opt
                   os_pipe(errors, 0) == 0) &&
                  fcntl(in[1], F_SETFL, O_NONBLOCK) == 0;
     struct watchdog watchdog = { 0 };
-    SW_CLEANUP(sw_free_ptr) char **environment = environment_for(&o);
-    pid_t pid = -1;
-    int r;
+    pid_t pid = piped ? watchdog_fork(&watchdog) : -1;
+    int r = pid < 0 ? sw_err_errno(err, errno, "start %s", argv[0]) : 0;
 
-    assert(!o.is_brief || (!o.no_terminal && !o.share_errors));
-    if (piped && o.is_brief)
-        pid = spawn(argv, environment, (const int[]){ in[0], out[1], errors[1] });
-    /* After a failure of that, the child reports the cause in the usual way. */
-    if (piped && pid < 0)
-        pid = watchdog_fork(&watchdog);
-    r = pid < 0 ? sw_err_errno(err, errno, "start %s", argv[0]) : 0;
     if (pid == 0) {
         if (o.no_terminal)
             (void)setsid();
-        environ = environment;
+        if (o.variable != NULL)
+            (void)putenv(cli_strdup(o.variable));
         if (dup2(in[0], STDIN_FILENO) >= 0 && dup2(out[1], STDOUT_FILENO) >= 0 &&
             (o.share_errors || dup2(errors[1], STDERR_FILENO) >= 0))
             (void)execvp(argv[0], (char *const *)(uintptr_t)argv);

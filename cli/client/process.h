@@ -28,11 +28,6 @@ struct process { /* initialize with PROCESS_INIT */
 
 struct process_options {
     const char *variable; /* an additional environment variable, "NAME=value"; may be NULL */
-    /* More of them, ending with NULL; may be NULL. "NAME" without a value removes one. */
-    const char *const *variables;
-    /* It ends by itself once its pipes are closed, so it gets no signal when this process exits. That saves two calls
-     * of fork(2), which cost more than a short command. Not with @no_terminal or @share_errors. */
-    bool is_brief;
     bool no_terminal;     /* it cannot prompt on our terminal, and Ctrl-C does not reach it */
     bool share_errors;    /* it writes to our standard error; on_error_line() is not called */
     bool errors_terminal; /* its standard error is a pseudoterminal, if one is available */

@@ -14,9 +14,7 @@
 static void start(struct process *p, const char *const *argv)
 {
     /* A partial clone would fetch an object that it lacks. */
-    const struct process_options o = { .variable = "GIT_ALLOW_PROTOCOL=none",
-                                       .variables = git_variables,
-                                       .is_brief = true };
+    const struct process_options o = { .variable = "GIT_ALLOW_PROTOCOL=none" };
     struct sw_err ignored; /* finish() then has no answer */
 
     *p = (struct process)PROCESS_INIT;

@@ -38,8 +38,7 @@ static int run(struct project_git *g, const char *const *argv, const struct sw_b
                                    .on_error_line = on_error_line,
                                    .arg = g,
                                    .timeout_s = GIT_TIMEOUT_S };
-    const struct process_options o = { .variables = git_variables, .is_brief = true };
-    int r = process_start(&p, argv, o, err);
+    int r = process_start(&p, argv, (struct process_options){ 0 }, err);
 
     if (r == 0)
         r = process_wait(&p, &io, err);

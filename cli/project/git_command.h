@@ -5,11 +5,10 @@
 
 constexpr unsigned GIT_TIMEOUT_S = 60;
 
-/* The first words of a command that runs in @dir. */
-#define GIT_IN(dir) "git", "--literal-pathspecs", "-C", (dir)
-
-/* For process_options. A Git hook that deploys has the first three, and with them "-C" would select the wrong work tree. */
-static const char *const git_variables[] = { "GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE",
-                                             "LC_ALL=C", nullptr };
+/* The first words of a command that runs in @dir. A Git hook that deploys has these variables, and with them "-C" would
+ * select the wrong work tree. */
+#define GIT_IN(dir)                                                                                \
+    "env", "-u", "GIT_DIR", "-u", "GIT_WORK_TREE", "-u", "GIT_INDEX_FILE", "LC_ALL=C", "git",      \
+        "--literal-pathspecs", "-C", (dir)
 
 #endif

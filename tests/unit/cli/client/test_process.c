@@ -5,7 +5,6 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -50,27 +49,6 @@ static void input_larger_than_a_pipe_is_exchanged_or_dropped(void **state)
     assert_int_equal(shell("cat", &input, &output, 60), 0);
     assert_string_equal(sw_buf_str(&output), sw_buf_str(&input));
     assert_int_equal(shell("exit 3", &input, &output, 60), 3);
-}
-
-static void brief_child_gets_its_variables_and_a_missing_one_is_reported(void **)
-{
-    static const char *const variables[] = { "GONE", "SET=2", nullptr };
-    const struct process_options o = { .variable = "ONE=1",
-                                       .variables = variables,
-                                       .is_brief = true };
-    const char *const argv[] = { "sh", "-c", "printf %s ${GONE-none}$SET$ONE$SETTLED", nullptr };
-    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
-    const struct process_io io = { .output = &output, .timeout_s = 60 };
-    SW_CLEANUP(process_fini) struct process p = PROCESS_INIT;
-
-    assert_int_equal(setenv("GONE", "x", 1) | setenv("SET", "x", 1) | setenv("SETTLED", "3", 1), 0);
-    assert_int_equal(process_start(&p, argv, o, &err), 0);
-    assert_int_equal(process_wait(&p, &io, &err), 0);
-    assert_string_equal(sw_buf_str(&output), "none213");
-    process_fini(&p);
-    assert_int_equal(
-        process_start(&p, (const char *const[]){ "no-such-program", nullptr }, o, &err), 0);
-    assert_int_equal(process_wait(&p, &io, &err), PROCESS_ABSENT);
 }
 
 static void error_output_arrives_as_lines(void **state)
@@ -230,7 +208,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(input_larger_than_a_pipe_is_exchanged_or_dropped),
-        cmocka_unit_test(brief_child_gets_its_variables_and_a_missing_one_is_reported),
         cmocka_unit_test(error_output_arrives_as_lines),
         cmocka_unit_test(child_that_does_not_finish_hits_the_deadline),
         cmocka_unit_test(helper_gets_input_and_a_variable_and_has_an_output_limit),
