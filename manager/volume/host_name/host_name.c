@@ -171,8 +171,13 @@ static bool is_taken(const struct view *v, const char *volume, const Swarm__V1__
     return false;
 }
 
-/* A service that is new to the data continues with a name that no other service uses there, as after a rename or in a
- * copy for another stack. */
+static uint64_t freed_ns(const Swarm__V1__HostName *e)
+{
+    return e->freed_ns != 0 ? e->freed_ns : UINT64_MAX; /* the tracker has yet to see the removal */
+}
+
+/* A service that is new to the data continues with a name that no other service uses there: that of the same service of the
+ * file in a renamed or copied stack, or else that of the service that was removed last. */
 static const Swarm__V1__HostName *entry_for(const struct view *v, const char *volume,
                                             const Swarm__V1__HostName *key)
 {
@@ -188,7 +193,7 @@ static const Swarm__V1__HostName *entry_for(const struct view *v, const char *vo
             continue;
         if (strcmp(e->short_name, key->short_name) == 0)
             return e;
-        if (found == nullptr)
+        if (found == nullptr || freed_ns(e) > freed_ns(found))
             found = e;
     }
     return found;

@@ -187,6 +187,35 @@ static bool is_needed(const struct volume_tracker *volumes, const Swarm__V1__Res
     return false;
 }
 
+static bool has_several_services(const Swarm__V1__HostNames *names)
+{
+    for (size_t i = 1; names != nullptr && i < names->n_names; i++) {
+        if (strcmp(names->names[i]->service, names->names[0]->service) != 0)
+            return true;
+    }
+    return false;
+}
+
+static void note_freed(const struct volume_batch *b, const Swarm__V1__Resource *r)
+{
+    const Swarm__V1__HostNames *stored = host_names_of(b->view, r->name);
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__HostNames *names = has_several_services(stored) ? pb_clone(stored) : nullptr;
+
+    for (size_t i = 0; names != nullptr && i < names->n_names; i++) {
+        Swarm__V1__HostName *e = names->names[i];
+
+        if (view_service_by_name(b->view, e->service) != nullptr)
+            e->freed_ns = 0;
+        else if (e->freed_ns == 0)
+            e->freed_ns = (uint64_t)b->now_ns;
+    }
+    if (names != nullptr && !pb_equal(names, stored)) {
+        resource_put(b->txn, b->view, RESOURCE_HOST_NAMES, r->name, names);
+        txn_mark(b->txn);
+    }
+}
+
 static void sweep(struct host_name_tracker *t, const struct volume_tracker *volumes)
 {
     if (t->wants_sweep && !t->sweeping) {
@@ -205,6 +234,10 @@ static void sweep(struct host_name_tracker *t, const struct volume_tracker *volu
         if (!is_needed(volumes, r)) {
             resource_delete(volumes->batch.txn, r);
             txn_mark(volumes->batch.txn);
+        } else if (txn_peek(volumes->batch.txn, r->meta->key) == nullptr) {
+            note_freed(&volumes->batch, r);
+        } else {
+            t->wants_sweep = true;
         }
     }
 }

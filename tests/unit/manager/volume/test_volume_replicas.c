@@ -190,6 +190,18 @@ static void renamed_service_continues_with_the_name_that_is_free(void **)
     assert_string_not_equal(name_of(broker("third", 1), 1).text, first.text);
 }
 
+static void renamed_service_does_not_get_the_name_of_one_that_was_removed_earlier(void **)
+{
+    const uint64_t init = broker("init", 1), mq = broker("mq", 1), backup = broker("backup", 1);
+    const struct name first = name_of(mq, 1);
+
+    remove_service(init);
+    remove_service(backup);
+    pass(1);
+    remove_service(mq);
+    assert_string_equal(name_of(broker("rabbit", 1), 1).text, first.text);
+}
+
 static uint64_t in_stack(const char *stack, const char *service)
 {
     Swarm__V1__Service *s = mounting(build_service(service, 1), "data");
@@ -428,6 +440,7 @@ int main(void)
         CASE(name_in_the_specification_is_not_replaced),
         CASE(name_on_network_storage_follows_the_replica),
         CASE(renamed_service_continues_with_the_name_that_is_free),
+        CASE(renamed_service_does_not_get_the_name_of_one_that_was_removed_earlier),
         CASE(services_of_a_renamed_stack_find_their_own_names),
         CASE(task_that_runs_at_the_upgrade_keeps_running_and_its_name),
         CASE(restored_files_replace_only_a_task_with_another_name),
