@@ -8,11 +8,10 @@
 #include "common/rules/label.h"
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
+#include "manager/view/stack/claims.h"
 #include "manager/view/stack/stack.h"
 #include "manager/volume/shared_mount.h"
 #include "proto/pb.h"
-
-#define RENAMED_FROM_MAX 8
 
 const struct view_service *rename_next_dropped(const struct view *v, const char **rest)
 {
@@ -45,34 +44,54 @@ static void add_key(Swarm__V1__Service *s, uint64_t key)
 
 static void add_if_shared(Swarm__V1__Service *s, const struct view_service *old)
 {
-    if (s->n_renamed_from < RENAMED_FROM_MAX && shared_mount_find(s->spec, old->s->spec) != NULL)
+    if (shared_mount_find(s->spec, old->s->spec) != NULL)
         add_key(s, old->o->key);
 }
 
-static bool has_live_task(const struct view_service *s)
+static bool runs_after_deploy(const struct view_service *s)
 {
     service_each_task(t, s)
     {
         if (task_is_live(t->t))
             return true;
     }
+    return s->s->stopped_with_stack;
+}
+
+/* True if this deploy has removed a service that wrote to the directory of @m, which may be NULL. The claims follow the
+ * services only when a deploy has written them all. */
+static bool has_removed_writer(const struct view *v, const char *stack, const Swarm__V1__Mount *m)
+{
+    const Swarm__V1__StackClaims *all = claims_stored(v, stack);
+
+    for (size_t i = 0; m != nullptr && i < all->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = all->claims[i];
+
+        if (c->state == CLAIM_STATE(MOUNTED) && c->mount != nullptr &&
+            strcmp(c->mount->source, m->source) == 0 &&
+            view_service_by_name(v, c->service) == nullptr)
+            return true;
+    }
     return false;
 }
 
-/* True if @absent, which this deploy does not write, may be the former name of @s. A job ends by itself, so it holds only
+/* True if @s may be meant to replace @absent, which this deploy does not write. A job ends by itself, so it holds only
  * another job. A service that a restored revision keeps has run beside the others. A project removes what has left its file,
- * so a service that it keeps is in an inactive profile, and matters only if it runs. */
+ * so a service that it keeps is in an inactive profile. That matters only if it runs, and @s replaces no other one. */
 static bool may_hold(const struct view *v, const Swarm__V1__Service *s,
                      const struct view_service *absent)
 {
     const char *stack = stack_name_of(s->spec->annotations);
     const Swarm__V1__Stack *record = stack != nullptr ? stack_find(v, stack) : nullptr;
-    const bool is_applying = record != nullptr && record->attempt->phase == STACK_PHASE(APPLYING);
+    const Swarm__V1__StackAttempt *a =
+        record != nullptr && record->attempt->phase == STACK_PHASE(APPLYING) ? record->attempt
+                                                                             : nullptr;
 
-    if (is_applying && record->attempt->kind == STACK_KIND(ROLLBACK))
+    if (a != nullptr && (a->kind == STACK_KIND(ROLLBACK) || a->is_withdrawn))
         return false;
-    if (is_applying && record->attempt->is_project)
-        return !mode_is_job(absent->s->spec) && has_live_task(absent);
+    if (a != nullptr && a->is_project)
+        return !mode_is_job(absent->s->spec) && runs_after_deploy(absent) &&
+               !has_removed_writer(v, stack, shared_mount_find(s->spec, absent->s->spec));
     return !mode_is_job(absent->s->spec) || mode_is_job(s->spec);
 }
 

@@ -787,6 +787,13 @@ static bool repeats_rolled_back_update(struct control *c, const struct update *u
     return is_repeated(failed, next);
 }
 
+/* A script that restarts or stops each service of a stack lists them too, as a deploy does. */
+static bool may_be_from_file(const Swarm__V1__ServiceSpec *was, const Swarm__V1__ServiceSpec *next)
+{
+    return next->task->force_update <= was->task->force_update &&
+           !(mode_is_replicated(next) && (mode_replicas(next) == 0) != (mode_replicas(was) == 0));
+}
+
 static int update_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
                        struct sw_err *err)
 {
@@ -794,7 +801,7 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     const struct view_service *vs = view_as_service(o);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = NULL;
     Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
-    const struct rename_file file = { u->dropped, u->deploy };
+    struct rename_file file = { .dropped = u->dropped };
     Swarm__V1__Service *copy;
     int r = requested_spec(u, o, &next, err);
 
@@ -814,6 +821,8 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     change.action = u->rollback ? SPEC_ACTION(ROLLBACK) : SPEC_ACTION(UPDATE);
     change.restored = u->to;
     change.author = u->author;
+    if (!u->rollback && may_be_from_file(vs->s->spec, next))
+        file.deploy = u->deploy;
     copy = control_respecify(x, vs, sw_steal(next), &change);
     rename_continue(c->view, copy, vs->s, file);
     rename_end_waits_for(c->view, vs, file, x);

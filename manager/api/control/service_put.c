@@ -237,6 +237,7 @@ static int update(struct control *c, struct txn *x, const struct view_service *s
                   Swarm__V1__ServiceSpec **next, struct control_put *p, struct sw_err *err)
 {
     Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
+    const struct rename_file file = { .dropped = p->by.dropped };
     const bool is_restart = complete_update(c->view, s, *next, p);
     Swarm__V1__Service *edit;
 
@@ -246,6 +247,10 @@ static int update(struct control *c, struct txn *x, const struct view_service *s
         if (p->mode == CONTROL_PUT_DEPLOY && s->s->repeated_version != s->s->spec_version) {
             p->service = edit = txn_edit_service(x, s);
             edit->repeated_version = edit->spec_version;
+        }
+        if (p->mode == CONTROL_PUT_DEPLOY && s->s->n_renamed_from > 0) {
+            p->service = edit = txn_edit_service(x, s);
+            rename_continue(c->view, edit, s->s, file);
         }
         return 0;
     }
@@ -260,7 +265,7 @@ static int update(struct control *c, struct txn *x, const struct view_service *s
     if (is_restart)
         edit->restarts = s->s->restarts + 1;
     p->is_changed = edit->spec_version != s->s->spec_version;
-    rename_continue(c->view, edit, s->s, (struct rename_file){ .dropped = p->by.dropped });
+    rename_continue(c->view, edit, s->s, file);
     if (p->skips)
         control_skip_run(edit, s->s);
     if (edit->stopped_ns != 0 && edit->job_status != NULL && edit->cron == NULL)

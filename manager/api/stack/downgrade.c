@@ -9,6 +9,7 @@
 #include "common/json/member.h"
 #include "common/rules/service/project_labels.h"
 #include "common/rules/settings/settings.h"
+#include "manager/storage/claims/claims.h"
 #include "manager/view/each.h"
 #include "manager/view/job/one_off.h"
 #include "manager/view/predicates.h"
@@ -18,6 +19,7 @@
 #include "manager/volume/replicated/record.h"
 #include "manager/volume/shared_mount.h"
 #include "proto/data_mount.h"
+#include "proto/pb.h"
 
 static constexpr uint64_t SLOTS_MAX = 64; /* whose volumes are examined */
 
@@ -303,4 +305,42 @@ const char *stack_find_newer_writer(const struct stack_return *to, const char *n
     h.old_deploy = deploy_of_old(to, old);
     image = h.service != nullptr ? find_in_tasks(&h) : nullptr;
     return image != nullptr ? image : find_in_revisions(&h);
+}
+
+/* The claims include the VOLUMEs of images, and the mounts include the volumes of plugins. */
+static bool share_data(const struct view *v, const Swarm__V1__ServiceSpec *a,
+                       const Swarm__V1__ServiceSpec *b)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__StackClaims *all = pb_new(&swarm__v1__stack_claims__descriptor);
+
+    claims_add_service(all, v, a);
+    claims_add_service(all, v, b);
+    for (size_t i = 0; i < all->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = all->claims[i];
+
+        if (strcmp(c->service, a->annotations->name) == 0 &&
+            claims_find(all, b->annotations->name, c->source, CLAIM_STATE(MOUNTED)) != nullptr)
+            return true;
+    }
+    return shared_mount_find(a, b) != nullptr;
+}
+
+const char *stack_find_newer_successor(const struct stack_return *to,
+                                       const Swarm__V1__ServiceSpec *old,
+                                       const struct sw_map *restored, const char **writer)
+{
+    SW_CLEANUP(keys_fini) struct keys running = { 0 };
+    const char *image = stack_find_newer_writer(to, old->annotations->name, old);
+
+    *writer = old->annotations->name;
+    stack_list_services(to->view, stack_name_of(old->annotations), &running);
+    for (size_t i = 0; image == nullptr && i < running.n; i++) {
+        const Swarm__V1__ServiceSpec *other = view_service(to->view, running.v[i])->s->spec;
+
+        *writer = other->annotations->name;
+        if (sw_strmap_get(restored, *writer) == nullptr && share_data(to->view, old, other))
+            image = stack_find_newer_writer(to, *writer, old);
+    }
+    return image;
 }

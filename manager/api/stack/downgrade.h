@@ -26,6 +26,14 @@ struct stack_return { /* all borrowed */
 const char *stack_find_newer_writer(const struct stack_return *to, const char *name,
                                     const Swarm__V1__ServiceSpec *old);
 
+/** stack_find_newer_successor() - likewise for @old, whose service does not exist. It may have been removed, or another one may
+ * have its data since a rename.
+ * @restored: has the names of the services of the restored revision
+ * @writer:   set to the name of the service that has had the image, borrowed */
+const char *stack_find_newer_successor(const struct stack_return *to,
+                                       const Swarm__V1__ServiceSpec *old,
+                                       const struct sw_map *restored, const char **writer);
+
 /** stack_image_digest() - of the image of @c, borrowed; "" if its tag was not resolved. */
 const char *stack_image_digest(const Swarm__V1__ContainerSpec *c);
 

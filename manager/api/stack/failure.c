@@ -130,19 +130,30 @@ static const struct view_service *find_busy(const struct stack_step *x, bool ste
 }
 
 /* A revision between the last good one and this may have stayed, and run a newer image.
- * Return: the first service whose data that may have converted; or NULL. */
-static const struct view_service *find_converted(const struct stack_step *x)
+ * Return: the name of the first service whose data that may have converted; or NULL. */
+static const char *find_converted(const struct stack_step *x)
 {
     const struct stack_return to = { x->view, x->stack, x->stack->good, .is_withdrawal = true };
     const Swarm__V1__StackManifest *m = stack_manifest(x->view, x->stack, x->stack->good);
+    SW_CLEANUP(sw_map_fini) struct sw_map restored = { 0 };
 
     for (size_t i = 0; i < m->n_services + m->n_kept; i++) {
         const Swarm__V1__StackService *old = stack_service_at(x->view, m, i);
-        const struct view_service *s = service_of(x->view, old);
 
-        if (s != nullptr && !stack_runs_once(old, stack_revision(x->stack, x->stack->good)) &&
-            stack_find_newer_writer(&to, old->spec->annotations->name, old->spec) != nullptr)
-            return s;
+        if (old != nullptr)
+            sw_strmap_set(&restored, old->spec->annotations->name, old->spec);
+    }
+    for (size_t i = 0; i < m->n_services + m->n_kept; i++) {
+        const Swarm__V1__StackService *old = stack_service_at(x->view, m, i);
+        const char *name = old != nullptr ? old->spec->annotations->name : nullptr;
+
+        if (old == nullptr || stack_runs_once(old, stack_revision(x->stack, x->stack->good)))
+            continue;
+        if (service_of(x->view, old) != nullptr
+                ? stack_find_newer_writer(&to, name, old->spec) != nullptr
+                : i < m->n_services &&
+                      stack_find_newer_successor(&to, old->spec, &restored, &name) != nullptr)
+            return name;
     }
     return nullptr;
 }
@@ -193,12 +204,9 @@ static Swarm__V1__StackFailure__Hold find_hold(const struct stack_step *x,
     busy = find_busy(x, true);
     if (busy == nullptr)
         busy = find_busy(x, false);
-    if (busy == nullptr)
-        busy = find_converted(x);
-    if (busy != nullptr) {
-        *by = busy->s->spec->annotations->name;
+    *by = busy != nullptr ? busy->s->spec->annotations->name : find_converted(x);
+    if (*by != nullptr)
         return STACK_HOLD(DATA);
-    }
     *by = stack_withdrawal_check(x);
     return *by != nullptr ? STACK_HOLD(REFUSED) : STACK_HOLD(NONE);
 }

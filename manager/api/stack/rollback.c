@@ -9,7 +9,6 @@
 #include "manager/api/stack/downgrade.h"
 #include "manager/api/stack/request.h"
 #include "manager/api/stack/steps.h"
-#include "manager/storage/claims/claims.h"
 #include "manager/view/revision.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/shared_mount.h"
@@ -124,42 +123,15 @@ static void hold(struct stack_request *r, Swarm__V1__StackItem *item, const stru
     (void)json_object_set_new(r->held, name, json_string(image));
 }
 
-/* The claims include the VOLUMEs of images, and the mounts include the volumes of plugins. */
-static bool share_data(const struct view *v, const Swarm__V1__ServiceSpec *a,
-                       const Swarm__V1__ServiceSpec *b)
-{
-    SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__StackClaims *all = pb_new(&swarm__v1__stack_claims__descriptor);
-
-    claims_add_service(all, v, a);
-    claims_add_service(all, v, b);
-    for (size_t i = 0; i < all->n_claims; i++) {
-        const Swarm__V1__StackClaim *c = all->claims[i];
-
-        if (strcmp(c->service, a->annotations->name) == 0 &&
-            claims_find(all, b->annotations->name, c->source, CLAIM_STATE(MOUNTED)) != nullptr)
-            return true;
-    }
-    return shared_mount_find(a, b) != nullptr;
-}
-
 /* A service that is created has no specification to keep. It may have been removed, or renamed since. */
 static void check_creation(struct stack_request *r, const struct stack_return *to,
-                           Swarm__V1__ServiceSpec *spec, const struct keys *running)
+                           Swarm__V1__ServiceSpec *spec)
 {
-    const char *name = spec->annotations->name, *writer = name, *image;
+    const char *name = spec->annotations->name, *writer, *image;
     SW_CLEANUP(sw_free_ptr) char *text = nullptr;
 
     stack_claims_add_service(r, spec, nullptr); /* "stack claim" may have given it other data */
-    image = stack_find_newer_writer(to, name, spec);
-    for (size_t i = 0; image == nullptr && i < running->n; i++) {
-        const Swarm__V1__ServiceSpec *other = view_service(to->view, running->v[i])->s->spec;
-
-        writer = other->annotations->name;
-        if (sw_strmap_get(&r->names[VIEW_SERVICE], writer) == nullptr &&
-            share_data(to->view, spec, other))
-            image = stack_find_newer_writer(to, writer, spec);
-    }
+    image = stack_find_newer_successor(to, spec, &r->names[VIEW_SERVICE], &writer);
     if (image == nullptr)
         return;
     text = sw_asprintf("it would run %.*s on data that %s has written under the newer image %.*s, "
@@ -176,9 +148,7 @@ static void hold_newer_images(struct stack_request *r, const Swarm__V1__Stack *s
     const struct stack_return to = { .view = r->a->view, .stack = stack, .revision = r->restores };
     struct stack_draft *d = &r->draft;
     const size_t n = d->services.n + d->kept.n;
-    SW_CLEANUP(keys_fini) struct keys running = { 0 };
 
-    stack_list_services(to.view, r->name, &running);
     for (size_t i = 0; i < n; i++) {
         Swarm__V1__StackItem *item = stack_draft_service_at(d, i);
         Swarm__V1__ServiceSpec *spec = item->service->spec;
@@ -189,7 +159,7 @@ static void hold_newer_images(struct stack_request *r, const Swarm__V1__Stack *s
             lists(json_object_get(r->body, "Downgrade"), spec->annotations->name))
             continue;
         if (s == nullptr)
-            check_creation(r, &to, spec, &running);
+            check_creation(r, &to, spec);
         else if (stack_owns(r->name, s->s->spec->annotations) &&
                  (image = stack_find_newer_writer(&to, spec->annotations->name, spec)) != nullptr)
             hold(r, item, s, image);
@@ -200,6 +170,32 @@ static void hold_newer_images(struct stack_request *r, const Swarm__V1__Stack *s
 
         if (i >= n || json_object_get(r->held, spec->annotations->name) != nullptr)
             keep_dependencies(r, spec);
+    }
+}
+
+/* In a revision that has not worked, a service may only have waited for the removal of one that had left the file. */
+static void check_second_writers(struct stack_request *r)
+{
+    const struct stack_draft *d = &r->draft;
+
+    for (size_t i = 0; i < d->kept.n; i++) {
+        const Swarm__V1__ServiceSpec *kept = d->kept.v[i]->service->spec;
+
+        for (size_t k = 0; k < d->services.n; k++) {
+            const Swarm__V1__ServiceSpec *spec = d->services.v[k]->service->spec;
+            SW_CLEANUP(sw_free_ptr) char *text = nullptr;
+
+            if (shared_mount_find(spec, kept) == nullptr ||
+                (view_service_by_name(r->a->view, kept->annotations->name) != nullptr &&
+                 view_service_by_name(r->a->view, spec->annotations->name) != nullptr))
+                continue;
+            text = sw_asprintf("it would write to the same data as %s, which was not in the file "
+                               "of that revision. "
+                               "The revision has not worked, so choose another, or deploy its "
+                               "files with --allow-older",
+                               kept->annotations->name);
+            stack_refuse(r, VIEW_SERVICE, spec->annotations->name, text);
+        }
     }
 }
 
@@ -216,6 +212,8 @@ int stack_rollback_read(struct stack_request *r, struct sw_err *err)
                       stack_draft_service_at(d, i)->service->spec->annotations->name, r);
     if (check_downgrades(r, err) < 0)
         return err->code;
+    if (stack_revision(s, r->restores)->result != STACK_RESULT(WORKED))
+        check_second_writers(r);
     hold_newer_images(r, s);
     for (size_t i = 0; i < d->networks.n; i++) {
         sw_strmap_set(&r->names[VIEW_NETWORK], d->networks.v[i]->network->annotations->name, r);

@@ -97,7 +97,9 @@ void warn_of_sharing(const struct data_change *c, struct data_answer *a)
         rename_begin(c->view, &stored, file);
     else
         rename_continue(c->view, &stored, c->service->s, file);
-    if (!c->prunes && rename_holds(c->view, &stored, &why))
+    /* A "docker stack deploy" may write the awaited service after it has created this one. */
+    if (!c->prunes && (c->deploy == 0 || c->service != nullptr) &&
+        rename_holds(c->view, &stored, &why))
         check_warn(a,
                    sw_asprintf("service %s is %s", c->next->annotations->name, sw_buf_str(&why)));
     for (size_t i = 0; i < container->n_mounts && i < CHECK_MOUNTS_MAX; i++) {

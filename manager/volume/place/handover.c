@@ -104,15 +104,26 @@ bool handover_may_follow(const struct view *v, const char *former)
 
 /* ---- when a task is placed ------------------------------------------------------------------- */
 
-/* True if the service @name is in the stack of @s, or was removed and has a claim there. A stack of 2.0 has no claims of
- * removed services, so any of them counts if @s has waited for one. */
+static bool has_any_claim(const struct view *v, const char *service)
+{
+    resource_each(r, v, RESOURCE_STACK_CLAIMS)
+    {
+        if (claims_name_service(v, r->name, service))
+            return true;
+    }
+    return false;
+}
+
+/* True if the service @name is in the stack of @s, or was removed and has a claim there. One that was removed under 2.0 has no
+ * claim anywhere, and counts if @s has waited for a removal. */
 static bool is_of_stack(const struct view *v, const struct view_service *s, const char *name)
 {
     const char *stack = stack_name_of(s->s->spec->annotations);
     const struct view_service *other = view_service_by_name(v, name);
 
     if (other == nullptr)
-        return claims_name_service(v, stack, name) || s->s->n_renamed_from > 0;
+        return claims_name_service(v, stack, name) ||
+               (s->s->n_renamed_from > 0 && !has_any_claim(v, name));
     return other == s || stack_owns(stack, other->s->spec->annotations) ||
            rename_waits_for(other->s, s->o->key);
 }

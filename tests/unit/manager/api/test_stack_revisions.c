@@ -12,6 +12,7 @@
 #include "manager/api/stack/removed.h"
 #include "manager/api/stack/request.h"
 #include "manager/api/stack/steps.h"
+#include "manager/storage/claims/claims.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
@@ -477,6 +478,58 @@ static void service_that_waits_for_its_former_name_never_runs_beside_it(void **s
     assert_int_not_equal(task_of("new"), 0);
 }
 
+static void deploy_without_prune(json_t *first, json_t *second)
+{
+    submit(STACK_KIND(DEPLOY), json_pack("{s:[o,o*]}", "Services", first, second));
+}
+
+static void file_with_both_services_ends_the_wait_after_a_repeated_deploy(void **)
+{
+    deploy_without_prune(entry("old", "db:1", WITH_DATA), nullptr);
+    works();
+    for (int i = 0; i < 3; i++)
+        deploy_without_prune(entry("new", "db:1", WITH_DATA), nullptr);
+    assert_int_equal(task_of("new"), 0);
+    deploy_without_prune(entry("new", "db:1", WITH_DATA), entry("old", "db:1", WITH_DATA));
+    assert_int_not_equal(task_of("new"), 0);
+}
+
+static void rollback_does_not_start_the_service_for_which_another_only_waited(void **)
+{
+    deploy(entry("old", "db:1", WITH_DATA), nullptr);
+    works();
+    deploy_without_prune(entry("new", "db:1", WITH_DATA), nullptr);
+    deploy(entry("new", "db:1", WITH_DATA), nullptr);
+    works();
+    assert_false(try_to_submit(STACK_KIND(ROLLBACK), json_pack("{s:i}", "To", 2)));
+    assert_null(service("old"));
+}
+
+static void store_claims(void)
+{
+    struct txn *x = model_begin(&m);
+
+    claims_update(m.view, "s", m.now_ns, x);
+    model_commit(&m, x);
+}
+
+static void running_service_of_another_profile_holds_only_an_additional_writer(void **)
+{
+    deploy(entry("worker", "app:1", WITH_DATA), entry("kept", "tool:1", WITH_DATA));
+    works();
+    store_claims();
+    deploy(entry("jobs", "app:1", WITH_DATA), nullptr);
+    assert_int_not_equal(task_of("jobs"), 0);
+    store_claims();
+    model_report(&m, task_of("jobs"), TASK_STATE(FAILED));
+    assert_int_equal(fails("jobs"), STACK_HOLD(NONE));
+    assert_int_not_equal(task_of("worker"), 0);
+    works();
+    store_claims();
+    deploy(entry("worker", "app:1", WITH_DATA), entry("second", "tool:1", WITH_DATA));
+    assert_int_equal(task_of("second"), 0);
+}
+
 static void static_address_is_kept_for_a_service_that_a_later_batch_creates(void **state)
 {
     json_t *body = json_pack("{s:[{s:s,s:s,s:{s:s},s:{s:[{s:s}]}}],s:[]}", "Networks", "Name",
@@ -687,6 +740,17 @@ static void withdrawal_does_not_pass_a_revision_that_stayed_with_a_newer_image(v
     model_report(&m, task_of("db"), TASK_STATE(FAILED));
     assert_int_equal(fails("db"), STACK_HOLD(DATA));
     assert_string_equal(image_of("db"), "db:18");
+}
+
+static void withdrawal_does_not_pass_a_rename_that_stayed_with_a_newer_image(void **)
+{
+    release_with("db:16", "web:1");
+    deploy(entry("pg", "db:17", WITH_DATA), entry("web", "web:2", nullptr));
+    assert_int_equal(fails("web"), STACK_HOLD(DATA));
+    deploy(entry("pg", "db:18", WITH_DATA), entry("web", "web:3", nullptr));
+    model_report(&m, task_of("pg"), TASK_STATE(FAILED));
+    assert_int_equal(fails("pg"), STACK_HOLD(DATA));
+    assert_null(service("db"));
 }
 
 static void withdrawal_leaves_only_the_data_of_the_failed_request(void **state)
@@ -914,6 +978,10 @@ int main(void)
         TEST(removed_or_renamed_service_does_not_return_with_an_older_image),
         TEST(kept_service_keeps_what_it_depends_on),
         TEST(withdrawal_does_not_pass_a_revision_that_stayed_with_a_newer_image),
+        TEST(withdrawal_does_not_pass_a_rename_that_stayed_with_a_newer_image),
+        TEST(file_with_both_services_ends_the_wait_after_a_repeated_deploy),
+        TEST(rollback_does_not_start_the_service_for_which_another_only_waited),
+        TEST(running_service_of_another_profile_holds_only_an_additional_writer),
         TEST(withdrawal_leaves_only_the_data_of_the_failed_request),
         TEST(service_that_had_completed_is_not_run_again),
         TEST(every_listed_revision_that_has_worked_keeps_its_images),
