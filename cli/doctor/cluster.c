@@ -141,9 +141,10 @@ static void judge_down(struct judge *j, const json_t *node, bool *suspected)
     };
     static const struct finding silent = {
         SEVERITY_ERROR, "nodes", "A node is down",
-        .advice = "Start the machine and check its network. If it is gone for good, restore its "
-                  "volumes with \"swarm volume restore --lost-node NODE\", and remove it with "
-                  "\"swarm node rm\", after \"swarm node demote\" if it is a manager.",
+        .advice =
+            "Start the machine and check its network. A service that waits for data on it says "
+            "how to continue. If it is gone for good, remove it with \"swarm node rm\", after "
+            "\"swarm node demote\" if it is a manager.",
         .fix = "systemctl start swarmd"
     };
     static const struct finding awaited = {
