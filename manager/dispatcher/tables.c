@@ -200,6 +200,18 @@ bool tables_service_attaches(const struct view *v, const Swarm__V1__Service *s, 
            (ingress && s->n_routes > 0 && tables_service_is_replacing(v, s));
 }
 
+Swarm__V1__NetworkService *tables_handover(const Swarm__V1__StackHandover *h)
+{
+    Swarm__V1__NetworkService *out = pb_new(&swarm__v1__network_service__descriptor);
+
+    out->key = h->service;
+    out->replacing = true;
+    pb_set_string(&out->name, h->name);
+    for (size_t i = 0; i < h->n_ports; i++)
+        pb_add(&out->n_ports, &out->ports, pb_clone(h->ports[i]));
+    return out;
+}
+
 Swarm__V1__NetworkService *tables_service(const struct view *v, const struct view_service *svc,
                                           uint64_t network, bool ingress)
 {

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "manager/view/stack/port_handover.h"
 #include "manager/view/view.h"
 #include "swarm/v1/network.pb-c.h"
 
@@ -38,6 +39,8 @@ Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view *v, const struct v
                                             const Swarm__V1__NetworkAttachment *at);
 Swarm__V1__NetworkService *tables_service(const struct view *v, const struct view_service *svc,
                                           uint64_t network, bool ingress);
+/** tables_handover() - the ingress network's entry for the removed service of @h. */
+Swarm__V1__NetworkService *tables_handover(const Swarm__V1__StackHandover *h);
 /** tables_node() - @n must have a description. */
 Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network);
 /** tables_peer() - tables_node_has_keys() must be true. */

@@ -39,16 +39,18 @@ class Site:
         self.lab.wait_running("site_web", 1)
         wait_for("an answer", lambda: all(self.post(way)[0] == 200 for way in WAYS))
 
-    def deploy(self, *options, script=SERVER, healthcheck=HEALTHCHECK, status=0):
+    def deploy(self, *options, script=SERVER, healthcheck=HEALTHCHECK, status=0, name="web"):
         self.release += 1
         write(self.folder, {"compose.yaml": json.dumps({"services": {
             "client": {"image": "busybox:1", "command": ["sleep", "100000"], "stop_grace_period": "0s",
                        "deploy": {"placement": {"constraints": ["node.hostname==node1"]}}},
-            "web": {"image": "busybox:1", "command": ["sh", "-c", script], "environment": {"RELEASE": self.release},
-                    "ports": [f"0.0.0.0:{PORT}:80"], **({"healthcheck": healthcheck} if healthcheck else {}),
-                    "deploy": {"replicas": 1, "labels": {"swarm.route": "web.test,port=80"},
-                               "placement": {"constraints": ["node.hostname==node2"]},
-                               "update_config": {"order": "stop-first", "monitor": "100ms"}}}}})})
+            name: {"image": "busybox:1", "command": ["sh", "-c", script], "environment": {"RELEASE": self.release},
+                   "ports": [f"0.0.0.0:{PORT}:80"], **({"healthcheck": healthcheck} if healthcheck else {}),
+                   "volumes": ["data:/data"],
+                   "deploy": {"replicas": 1, "labels": {"swarm.route": "web.test,port=80"},
+                              "placement": {"constraints": ["node.hostname==node2"]},
+                              "update_config": {"order": "stop-first", "monitor": "100ms"}}}},
+            "volumes": {"data": {}}})})
         swarm(self.lab, "deploy", *options, "site", cwd=self.folder, status=status)
 
     def connect(self, way):
@@ -130,6 +132,19 @@ def test_withdrawal_loses_no_request(site, healthcheck):
     with site.no_lost_request(*WAYS):
         site.deploy(script=CRASH, healthcheck=healthcheck, status=1)
     assert site.post("route")[:2] == (200, working)
+
+
+def test_rename_loses_no_request_to_the_published_port(site):
+    with site.no_lost_request("port"):
+        site.deploy(name="shop", healthcheck=None)
+        site.deploy()
+
+
+@pytest.mark.slow
+def test_withdrawal_of_a_rename_loses_no_request_to_the_published_port(site):
+    with site.no_lost_request("port"):
+        site.deploy(name="shop", script=CRASH, status=1)
+    site.wait_until_it_serves()
 
 
 def test_waiting_ends_when_the_service_is_scaled_to_zero(site):

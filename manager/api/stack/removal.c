@@ -2,6 +2,7 @@
  * removal.c - remove the services that a stack's target revision lacks. */
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/rules/service/depends_on.h"
 #include "manager/api/stack/steps.h"
 #include "manager/view/each.h"
@@ -14,6 +15,10 @@
 
 /* Beyond its grace period, a task that has not ended is taken for stuck. */
 #define STOP_MARGIN_NS (60 * SW_NS_PER_S)
+
+/* They keep the stack's record small. Further ports refuse connections until the new service runs. */
+constexpr size_t HANDOVERS_MAX = 64;
+constexpr size_t HANDOVER_PORTS_MAX = 32;
 
 static const Swarm__V1__ServiceSpec *spec_at(const struct view *v,
                                              const Swarm__V1__StackManifest *m, size_t i)
@@ -133,6 +138,60 @@ static void pass_folders(struct volume_batch *b, const Swarm__V1__StackManifest 
     }
 }
 
+/* A service that exists may be older than the removed one, and would then not get the port (port_handover.h). */
+static bool new_service_takes(const struct view *v, const Swarm__V1__StackManifest *m,
+                              const struct view_service *old, const Swarm__V1__PortConfig *port)
+{
+    for (size_t i = 0; i < m->n_services; i++) {
+        const Swarm__V1__ServiceSpec *next = spec_at(v, m, i);
+
+        for (size_t k = 0; next->endpoint != nullptr && k < next->endpoint->n_ports; k++) {
+            if (control_ports_clash(port, next->endpoint->ports[k])) {
+                const struct view_service *s = view_service_by_name(v, next->annotations->name);
+
+                return s == nullptr || s == old;
+            }
+        }
+    }
+    return false;
+}
+
+static void note_listening(const struct view_service *old, Swarm__V1__StackHandover *h)
+{
+    for (struct sw_list *l = old->tasks.prev; l != &old->tasks && h->n_listening == 0;
+         l = l->prev) {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const bool has_run = t->status != nullptr && t->status->running_ns != 0;
+        const uint32_t *ports = has_run ? t->status->listening : t->awaited_ports;
+
+        for (size_t i = 0; i < (has_run ? t->status->n_listening : t->n_awaited_ports); i++) {
+            sw_array_grow(h->listening, h->n_listening, 1);
+            h->listening[h->n_listening++] = ports[i];
+        }
+    }
+}
+
+static void hand_over_ports(struct stack_step *x, const Swarm__V1__StackManifest *m,
+                            const struct view_service *old)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__StackHandover *h = pb_new(&swarm__v1__stack_handover__descriptor);
+    const Swarm__V1__Endpoint *endpoint = old->s->endpoint;
+    Swarm__V1__StackAttempt *a = x->stack->attempt;
+
+    for (size_t i = 0; endpoint != nullptr && i < endpoint->n_ports; i++) {
+        if (a->n_handovers < HANDOVERS_MAX && h->n_ports < HANDOVER_PORTS_MAX &&
+            new_service_takes(x->view, m, old, endpoint->ports[i]))
+            pb_add(&h->n_ports, &h->ports, pb_clone(endpoint->ports[i]));
+    }
+    if (h->n_ports == 0)
+        return;
+    h->service = old->o->key;
+    pb_set_string(&h->name, old->s->spec->annotations->name);
+    note_listening(old, h);
+    pb_add(&a->n_handovers, &a->handovers, sw_steal(h));
+}
+
 bool stack_make_room(struct stack_step *x)
 {
     const Swarm__V1__StackManifest *m = stack_manifest(x->view, x->stack, x->stack->target);
@@ -152,6 +211,7 @@ bool stack_make_room(struct stack_step *x)
             k++;
         if (k < m->n_services + m->n_kept && !is_running_step(x, others.v[i])) {
             pass_folders(&folders, m, &others, s);
+            hand_over_ports(x, m, s);
             remove_service(x, old);
         } else if (restores && is_step(x->view, old) && old->skipped_version != old->spec_version) {
             txn_edit_service(x->txn, s)->skipped_version = old->spec_version;

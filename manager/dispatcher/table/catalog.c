@@ -207,6 +207,16 @@ void catalog_use_drop(struct catalog *c, struct catalog_user *user, struct catal
 
 /* ---- services -------------------------------------------------------------------------------- */
 
+static const Swarm__V1__StackHandover *handover_from(const struct catalog *c, uint64_t service)
+{
+    const uint64_t stack = (uintptr_t)sw_map_get(&c->handovers, service);
+
+    if (stack == 0)
+        return nullptr;
+    return stack_handover_from(
+        stack_of(c->o.view, resource_by_key(c->o.view, RESOURCE_STACK, stack)), service);
+}
+
 static void refresh_service_use(struct catalog *c, struct catalog_user *user,
                                 struct catalog_use *use)
 {
@@ -216,8 +226,11 @@ static void refresh_service_use(struct catalog *c, struct catalog_user *user,
     struct catalog_network *n = use->network;
 
     if (svc != NULL &&
-        (use->endpoints > 0 || tables_service_attaches(c->o.view, svc->s, n->key, n->ingress))) {
+        (use->endpoints > 0 || tables_service_attaches(c->o.view, svc->s, n->key, n->ingress)))
         entry = tables_service(c->o.view, svc, n->key, n->ingress);
+    else if (svc == NULL && n->ingress && handover_from(c, user->key) != nullptr)
+        entry = tables_handover(handover_from(c, user->key));
+    if (entry != NULL) {
         u.n_services = 1;
         u.services = &entry;
         catalog_put(c, &n->entries, user->key, &u);
@@ -249,13 +262,14 @@ static size_t refresh_service(struct catalog *c, uint64_t key)
         (void)catalog_use_get(c, user, endpoint->vips[i]->network);
     for (size_t i = 0; spec != NULL && i < spec->n_networks; i++)
         (void)catalog_use_get(c, user, spec->networks[i]->network);
-    if (svc != NULL && tables_service_is_replacing(c->o.view, svc->s)) {
+    if (svc != NULL ? tables_service_is_replacing(c->o.view, svc->s)
+                    : handover_from(c, key) != nullptr) {
         sw_list_each(l, &c->ingress)
         {
             (void)catalog_use_get(c, user,
                                   sw_list_entry(l, struct catalog_network, ingress_link)->key);
         }
-        if (stack_is_replacing(c->o.view, svc->s))
+        if (svc != NULL && stack_is_replacing(c->o.view, svc->s))
             sw_map_set(&c->deploying, key,
                        stack_tag(resource_find(c->o.view, RESOURCE_STACK,
                                                stack_member(c->o.view, svc->s)->stack)));
@@ -313,7 +327,32 @@ static const char *project_of(const struct catalog *c, const Swarm__V1__Resource
     return s != NULL ? s->project : "";
 }
 
-/* Apart from the project, it can only clear the mark of a service, and does not while the objects of a pass are being written. */
+/* The entries are written at once, because no node may see the service's removal without them. */
+static void begin_handovers(struct catalog *c, const Swarm__V1__Resource *stack)
+{
+    const Swarm__V1__StackHandover *h;
+
+    for (size_t i = 0; (h = stack_handover_at(stack_of(c->o.view, stack), i)) != nullptr; i++) {
+        if (sw_map_get(&c->handovers, h->service) != nullptr)
+            continue;
+        sw_map_set(&c->handovers, h->service, stack_tag(stack));
+        (void)refresh_service(c, h->service);
+    }
+}
+
+static void end_handovers(struct catalog *c, const Swarm__V1__Stack *before,
+                          const Swarm__V1__Stack *after)
+{
+    const Swarm__V1__StackHandover *h;
+
+    for (size_t i = 0; (h = stack_handover_at(before, i)) != nullptr; i++) {
+        if (stack_handover_from(after, h->service) == nullptr &&
+            sw_map_del(&c->handovers, h->service) != nullptr)
+            keys_push(&c->stale_services, h->service);
+    }
+}
+
+/* Apart from the project and handovers, it can only clear the mark of a service, and does not while the objects of a pass are being written. */
 static void on_stack_change(struct catalog *c, const struct view_change *change)
 {
     const Swarm__V1__Stack *after = stack_of(c->o.view, change->after);
@@ -324,6 +363,9 @@ static void on_stack_change(struct catalog *c, const struct view_change *change)
     if (strcmp(project_of(c, change->before), project_of(c, change->after)) != 0)
         stack_list_services(c->o.view, resource_changed(change, RESOURCE_STACK)->name,
                             &c->stale_services);
+    end_handovers(c, stack_of(c->o.view, change->before), after);
+    if (c->ready)
+        begin_handovers(c, change->after);
     if (after != NULL && after->attempt->phase == STACK_PHASE(APPLYING) &&
         after->attempt->n_written > 0)
         return;
@@ -492,6 +534,7 @@ void catalog_queue_tasks(struct catalog *c, uint64_t owner, bool resend)
 static void finish_build(struct catalog *c)
 {
     view_cursor_close(&c->build);
+    resource_each(r, c->o.view, RESOURCE_STACK) begin_handovers(c, r);
     c->ready = true;
     feed_checkpoint(&c->nodes);
     feed_checkpoint(&c->managers);
@@ -636,6 +679,7 @@ bool catalog_dispose(struct catalog *c, size_t max)
     sw_map_fini(&c->removed);
     sw_map_fini(&c->users);
     sw_map_fini(&c->deploying);
+    sw_map_fini(&c->handovers);
     keys_fini(&c->stale_services);
     sw_map_fini(&c->job_by_owner);
     sw_buf_fini(&c->scratch);

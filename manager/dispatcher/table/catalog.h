@@ -68,6 +68,7 @@ struct catalog {
     struct sw_list all_users;
     /* The services for which stack_is_replacing() was true, each with the key of its stack. */
     struct sw_map deploying;
+    struct sw_map handovers;    /* likewise the removed services that have a StackHandover */
     struct keys stale_services; /* those whose stack has changed since */
     size_t stage;               /* of the first build */
     struct view_cursor build;   /* in that stage */

@@ -6,6 +6,7 @@
 #include "common/rules/service/project_labels.h"
 #include "manager/service/orchestrator/step.h"
 #include "manager/view/service_labels.h"
+#include "manager/view/stack/port_handover.h"
 #include "proto/pb.h"
 
 #define EXAMPLES_MAX 64 /* tasks that find_example() looks at */
@@ -36,22 +37,26 @@ static const struct view_task *find_example(struct orch_step *x, struct svc *s)
 }
 
 /* A task of the same specification knows them best, as in a rollback or after the first replica of an update. A
- * release that crashes at its start passes on the ports that it has awaited. */
+ * release that crashes at its start passes on the ports that it has awaited. A renamed service has those of its former name. */
 static void set_awaited_ports(struct orch_step *x, struct svc *s, Swarm__V1__Task *t)
 {
     const struct view_task *from =
         t->spec_version == s->msg->spec_version ? find_example(x, s) : NULL;
     const Swarm__V1__TaskStatus *status;
-    const uint32_t *ports;
-    size_t n;
+    const Swarm__V1__StackHandover *handover;
+    const uint32_t *ports = nullptr;
+    size_t n = 0;
 
     if (from == NULL)
         from = view_task(x->view, t->replaces);
-    if (from == NULL || from->t->status == NULL)
-        return;
-    status = from->t->status;
-    ports = status->running_ns != 0 ? status->listening : from->t->awaited_ports;
-    n = status->running_ns != 0 ? status->n_listening : from->t->n_awaited_ports;
+    if (from != NULL && from->t->status != NULL) {
+        status = from->t->status;
+        ports = status->running_ns != 0 ? status->listening : from->t->awaited_ports;
+        n = status->running_ns != 0 ? status->n_listening : from->t->n_awaited_ports;
+    } else if ((handover = stack_handover_to(x->view, s->msg)) != nullptr) {
+        ports = handover->listening;
+        n = handover->n_listening;
+    }
     if (n == 0)
         return;
     t->awaited_ports = memcpy(sw_calloc(n, sizeof(*ports)), ports, n * sizeof(*ports));

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/view/stack/state.h"
 
+#include "manager/view/stack/port_handover.h"
+
 enum stack_state stack_state(const Swarm__V1__Stack *s)
 {
     const Swarm__V1__StackAttempt *a = s->attempt;
@@ -36,8 +38,10 @@ bool stack_is_replacing(const struct view *v, const Swarm__V1__Service *s)
     const Swarm__V1__StackMember *m = stack_member(v, s);
     const Swarm__V1__Stack *stack = m != NULL ? stack_find(v, m->stack) : NULL;
 
+    if (stack == NULL || stack->attempt->phase > STACK_PHASE(VERIFYING))
+        return false;
+    if (s->meta->key >= stack->first_new_key)
+        return stack_handover_to(v, s) != nullptr;
     /* A withdrawal is the second pass of its request. */
-    return stack != NULL && stack->attempt->phase <= STACK_PHASE(VERIFYING) &&
-           m->replaced_pass + (stack->attempt->is_withdrawn ? 1 : 0) >= stack->pass &&
-           s->meta->key < stack->first_new_key;
+    return m->replaced_pass + (stack->attempt->is_withdrawn ? 1 : 0) >= stack->pass;
 }

@@ -160,6 +160,26 @@ static void expect_service(struct sw_map *entries, const struct view_service *s,
         entries_put_service(entries, &out);
 }
 
+static void expect_handovers(struct sw_map *entries)
+{
+    resource_each(r, cluster.committed, RESOURCE_STACK)
+    {
+        const Swarm__V1__Stack *stack = stack_of(cluster.committed, r);
+        const Swarm__V1__StackHandover *h;
+
+        for (size_t i = 0; (h = stack_handover_at(stack, i)) != nullptr; i++) {
+            Swarm__V1__NetworkService out = SWARM__V1__NETWORK_SERVICE__INIT;
+
+            out.key = h->service;
+            out.name = h->name;
+            out.n_ports = h->n_ports;
+            out.ports = h->ports;
+            out.replacing = true;
+            entries_put_service(entries, &out);
+        }
+    }
+}
+
 static void expect_peer(struct sw_map *peers, const Swarm__V1__Node *n)
 {
     Swarm__V1__DataPeer p = SWARM__V1__DATA_PEER__INIT;
@@ -235,6 +255,8 @@ static void check_network(const struct node *n, const Swarm__V1__Network *net, s
     {
         expect_service(&expected, view_as_service(o), net);
     }
+    if (net->spec->ingress)
+        expect_handovers(&expected);
     EACH(o, VIEW_NODE)
     {
         if (!sees(self, view_as_node(o), net))

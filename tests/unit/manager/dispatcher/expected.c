@@ -61,6 +61,14 @@ Swarm__V1__NetworkTable *expected_network(const struct view *v, const Swarm__V1_
         if (service_is_on(v, s, tab->key, tab->ingress))
             pb_add(&tab->n_services, &tab->services, tables_service(v, s, tab->key, tab->ingress));
     }
+    resource_each(r, v, RESOURCE_STACK)
+    {
+        const Swarm__V1__StackHandover *h;
+
+        for (size_t i = 0; tab->ingress && (h = stack_handover_at(stack_of(v, r), i)) != nullptr;
+             i++)
+            pb_add(&tab->n_services, &tab->services, tables_handover(h));
+    }
     /* A task keeps its endpoint until it ends, even if its service has been removed. */
     sw_list_each(l, view_list(v, VIEW_TASK))
     {

@@ -339,11 +339,55 @@ static void mark_of_a_replaced_service_follows_its_stack(void **state)
     cluster_free(c);
 }
 
+/* cluster_check() compares the nodes' tables with those of expected.c, which lists each handover that counts. */
+static void port_of_a_removed_service_is_listed_until_its_stack_has_a_result(void **state)
+{
+    static char name[] = "web", former[] = "site";
+    struct cluster *c = cluster_new(1, 2, SMALL_CLUSTER);
+    Swarm__V1__PortConfig port = SWARM__V1__PORT_CONFIG__INIT, *ports[] = { &port };
+    Swarm__V1__StackHandover handover = SWARM__V1__STACK_HANDOVER__INIT, *all[] = { &handover };
+    Swarm__V1__StackAttempt attempt = SWARM__V1__STACK_ATTEMPT__INIT;
+    Swarm__V1__StackMember member = SWARM__V1__STACK_MEMBER__INIT;
+    Swarm__V1__Stack stack = SWARM__V1__STACK__INIT;
+    Swarm__V1__Service *s = build_service(name, 1);
+    struct txn *x;
+
+    (void)state;
+    port.published = port.target = 80;
+    handover.service = model_create(&c->m, VIEW_SERVICE, build_service(former, 1));
+    handover.name = former;
+    handover.ports = ports;
+    handover.n_ports = attempt.n_handovers = 1;
+    attempt.handovers = all;
+    stack.attempt = &attempt;
+    stack.first_new_key = handover.service + 1;
+    x = model_begin(&c->m);
+    txn_delete(x, VIEW_SERVICE, view_service(c->m.view, handover.service)->s);
+    resource_put(x, c->m.view, RESOURCE_STACK, name, &stack);
+    model_commit(&c->m, x);
+    cluster_check(c);
+
+    pb_free(s->spec->endpoint);
+    s->spec->endpoint = pb_new(&swarm__v1__endpoint_spec__descriptor);
+    pb_add(&s->spec->endpoint->n_ports, &s->spec->endpoint->ports, pb_clone(&port));
+    member.service = model_create(&c->m, VIEW_SERVICE, s);
+    member.stack = name;
+    put_and_expect(c, RESOURCE_STACK_MEMBER, &member, true);
+
+    cluster_elect(c);
+    cluster_connect(c, &c->n[0]);
+    cluster_check(c);
+    attempt.phase = STACK_PHASE(REMOVING);
+    put_and_expect(c, RESOURCE_STACK, &stack, false);
+    cluster_free(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(applied_differences_equal_tables_built_from_the_view),
         cmocka_unit_test(mark_of_a_replaced_service_follows_its_stack),
+        cmocka_unit_test(port_of_a_removed_service_is_listed_until_its_stack_has_a_result),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
