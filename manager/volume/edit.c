@@ -121,6 +121,8 @@ void volume_edit_depart(Swarm__V1__VolumeCopy *copy, struct volume_slot slot, in
         return;
     if (copy->n_departed == 0)
         copy->departed_ns = (uint64_t)now_ns;
+    if (!volume_users_have(copy->departed, copy->n_departed, slot))
+        copy->acceptance = VOLUME_ACCEPTANCE(UNACCEPTED);
     copy->outdated = false;
     add_slot(&copy->departed, &copy->n_departed, slot);
 }

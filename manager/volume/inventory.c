@@ -170,6 +170,10 @@ static void compare_with_node(const struct inventory *x, Swarm__V1__VolumeCopy *
         pb_set_string(&copy->hostname, view_node_name(node));
     volume_edit_name_machine(copy, node);
     copy->down_ns = volume_node_is_down(node) ? node->n->status->since_ns : 0;
+    if (!volume_node_is_down(node) && copy->acceptance == VOLUME_ACCEPTANCE(ACCEPTED_WHILE_AWAY)) {
+        copy->acceptance = VOLUME_ACCEPTANCE(UNACCEPTED);
+        copy->departed_ns = (uint64_t)x->batch->now_ns;
+    }
     if (volume_node_is_down(node) && copy->n_users > 0 &&
         copy->down_ns > view_cluster(x->view)->restored_ns) /* its tasks go when it is removed */
         copy->used_ns =
@@ -410,9 +414,11 @@ static void end_limited_holds(const struct inventory *x)
 }
 
 /* Only a service that exists can have a problem. Those that continue in the home of a removed one, as after a
- * rename, lack the same data. */
+ * rename, lack the same data. A user who has accepted that is not asked again. */
 static void inherit_divergence(const struct inventory *x, Swarm__V1__VolumeCopy *copy)
 {
+    const Swarm__V1__VolumeCopy__Acceptance acceptance = copy->acceptance;
+
     for (size_t i = 0; i < copy->n_departed; i++) {
         const Swarm__V1__VolumeUser *user = copy->departed[i];
         const Swarm__V1__VolumeCopy *last = NULL;
@@ -428,6 +434,7 @@ static void inherit_divergence(const struct inventory *x, Swarm__V1__VolumeCopy 
             last = home;
         }
     }
+    copy->acceptance = acceptance;
 }
 
 /* A task of a removed service may still be stopping, or its node may have yet to list what it has written.

@@ -9,6 +9,7 @@
 #include "manager/volume/local_volume.h"
 
 #define VOLUME_LOSS(x)           SWARM__V1__VOLUME_COPY__LOSS__##x
+#define VOLUME_ACCEPTANCE(name)  SWARM__V1__VOLUME_COPY__ACCEPTANCE__##name
 #define VOLUME_OBJECT_NAME_BYTES 256
 #define VOLUME_SLOTS_MAX                                                                           \
     100000 /* higher slots are not recorded, which bounds the size of a record */

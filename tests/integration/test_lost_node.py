@@ -167,7 +167,8 @@ def test_interrupted_restore_is_repeated_and_names_the_volume_without_a_backup(l
     again = restore(lab, "node4", status=1)
     assert "Restored" not in again.stdout and "swarm volume use --empty NODE/NAME" in again.stderr
     swarm(lab, "volume", "use", "--empty", "node1/wiki_pages")
-    lab.wait_running("wiki_editor", 1)
+    assert lab.number_of(lab.wait_running("wiki_editor", 1)[0]["NodeID"]) == 1
+    assert "left data behind" not in status_text(lab)
     left = restore(lab, "node4", status=1).stderr
     assert re.findall(r"^Not restored: (\S+) has data on node4", left, re.M) == ["wiki_pages"], left
 

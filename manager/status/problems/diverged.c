@@ -16,7 +16,9 @@
 void diverged_visit(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
                     void (*visit)(void *arg, const Swarm__V1__VolumeUser *user), void *arg)
 {
-    for (size_t i = 0; copy->has_data && i < copy->n_departed; i++)
+    const bool is_open = copy->has_data && copy->acceptance == VOLUME_ACCEPTANCE(UNACCEPTED);
+
+    for (size_t i = 0; is_open && i < copy->n_departed; i++)
         visit(arg, copy->departed[i]);
     if (!volume_copy_holds(copy))
         return;

@@ -373,6 +373,36 @@ static bool starts_any_empty(const struct use *u)
     return false;
 }
 
+/* True if all slots that have left @copy are those of @home. */
+static bool was_left_for(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *home)
+{
+    for (size_t i = 0; i < copy->n_departed; i++) {
+        const Swarm__V1__VolumeUser *user = copy->departed[i];
+
+        for (size_t k = 0; k < user->n_slots; k++) {
+            if (!volume_users_have(home->users, home->n_users,
+                                   (struct volume_slot){ user->service, user->slots[k] }))
+                return false;
+        }
+    }
+    return copy->n_departed > 0;
+}
+
+/* The user has asked for the empty start, so the copies that it leaves are no problem. */
+static void accept_empty_start(const struct use *u, Swarm__V1__Volume *record)
+{
+    const Swarm__V1__VolumeCopy *home = volume_copy_on(record, u->node->o->key);
+
+    for (size_t i = 0; home != nullptr && i < record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (was_left_for(copy, home))
+            copy->acceptance = volume_copy_is_unavailable(u->batch.view, copy)
+                                   ? VOLUME_ACCEPTANCE(ACCEPTED_WHILE_AWAY)
+                                   : VOLUME_ACCEPTANCE(ACCEPTED);
+    }
+}
+
 int volume_use(const struct view *v, const struct volume_use_request *request, struct txn *x,
                struct sw_strs *notes, struct sw_err *err)
 {
@@ -387,6 +417,10 @@ int volume_use(const struct view *v, const struct volume_use_request *request, s
     if (node_is_drained(view_node_msg(u.node)))
         return sw_err_set(err, SW_E_PRECONDITION, "node %s is drained: make it active first",
                           view_node_name(u.node));
+    /* An empty home ties nothing, so the tasks would start on another node. */
+    if (request->empty && node_is_paused(view_node_msg(u.node)))
+        return sw_err_set(err, SW_E_PRECONDITION, "node %s is paused: make it active first",
+                          view_node_name(u.node));
     if (volume_node_is_down(u.node))
         return sw_err_set(err, SW_E_PRECONDITION, "node %s is down", view_node_name(u.node));
     if (switch_volume(&u, request->volume, err) < 0)
@@ -397,8 +431,11 @@ int volume_use(const struct view *v, const struct volume_use_request *request, s
             "%s %s has data on %s: to start empty, name another node; to continue with "
             "that data, leave out --empty",
             folder_noun(request->volume), request->volume, view_node_name(u.node));
-    for (size_t i = 0; i < u.batch.n_records; i++)
+    for (size_t i = 0; i < u.batch.n_records; i++) {
         note_outdated(&u, u.batch.records[i]);
+        if (request->empty)
+            accept_empty_start(&u, u.batch.records[i]);
+    }
     if (x != NULL)
         volume_batch_write(&u.batch, false);
     for (size_t i = 0; notes != NULL && i < u.notes.n; i++)

@@ -49,6 +49,7 @@ void volume_check_choice(struct data_volume *v, const struct node *chosen, write
                             (here & v->written & (v->shown | ~v->overlooked)) == 0;
 
         v->left |= other;
+        v->accepted |= empty ? other : 0;
         v->given_up |= unseen || (empty && (kept | history_on_disk(v, chosen)) == 0) ? 0 : other;
     }
 }
@@ -109,7 +110,7 @@ void volume_check_at_rest(const struct mount *m, write_set found)
         m->service->spreads && v->app->is_limited ? v->before_restore | v->taken_over : 0;
 
     REQUIRE((lacking & ~v->left) == 0, "V2: a task runs without data, and nobody has decided", v);
-    REQUIRE((lacking & ~taken_over) == 0 || m->service->read_only ||
+    REQUIRE((lacking & ~taken_over & ~v->accepted) == 0 || m->service->read_only ||
                 service_has_diverged(m->service),
             "V2: data was left behind, and no problem says so", v);
 }

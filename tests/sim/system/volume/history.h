@@ -21,6 +21,7 @@ struct data_volume {
     bool ties_when_written;
     bool had_writer; /* one was assigned, perhaps to a node that had just been removed */
     const struct node *declared; /* whose folder a user has last chosen, since the restore */
+    write_set accepted;          /* left by "volume use --empty" */
     bool was_chosen;             /* by "volume use" without --empty, perhaps before a restore */
     bool was_copied;             /* a disk that was cloned or restored has it, or has lost it */
     unsigned n_writes;

@@ -137,6 +137,40 @@ static void copy_without_data_cannot_be_kept_yet(void **state)
     assert_string_equal(problem("volume"), "");
 }
 
+static void chosen_empty_start_is_a_problem_only_when_the_data_returns(void **state)
+{
+    const uint64_t db = deploy_db(kind_of(state), NULL);
+
+    crowd(2);
+    switch_off(0);
+    assert_int_equal(use_copy(2, volume_of(kind_of(state)), NULL, true), 0);
+    assert_runs(db, 1, 2, "");
+    assert_string_equal(problem("volume"), "");
+    switch_on(0);
+    expect_part(problem("volume"), "without the data on n0; to switch to that copy");
+    assert_runs(db, 1, 2, "");
+}
+
+static void empty_start_beside_available_data_is_no_problem_but_a_later_failover_is(void **state)
+{
+    const uint64_t db = deploy_db(kind_of(state), NULL);
+    const char *volume = volume_of(kind_of(state));
+
+    set_availability(2, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    assert_int_equal(use_copy(2, volume, NULL, true), SW_E_PRECONDITION);
+    assert_int_equal(use_copy(1, volume, NULL, true), 0);
+    switch_off(0);
+    switch_on(0);
+    assert_runs(db, 1, 1, "");
+    assert_string_equal(problem("volume"), "");
+    assert_string_equal(copy_state(0, volume), "diverged");
+
+    assert_int_equal(use_copy(0, volume, NULL, false), 0);
+    set_label(db, "swarm.lost-volume", "new");
+    switch_off(0);
+    expect_part(problem("volume"), "without the data on n0");
+}
+
 static void lost_copy_is_a_problem_while_the_service_follows_the_volume(void **state)
 {
     const uint64_t db = deploy_db(NAMED, "10m");
@@ -371,6 +405,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         W(diverged_copy_is_a_problem_until_a_user_decides),
         W(copy_without_data_cannot_be_kept_yet),
+        ALL_KINDS(chosen_empty_start_is_a_problem_only_when_the_data_returns),
+        ALL_KINDS(empty_start_beside_available_data_is_no_problem_but_a_later_failover_is),
         W(lost_copy_is_a_problem_while_the_service_follows_the_volume),
         W(copy_that_holds_the_volume_is_a_problem_even_without_a_task),
         LATE_KINDS(late_write_is_a_problem_that_the_label_ends),
