@@ -11,7 +11,7 @@ import ssl
 import subprocess
 import time
 
-from helpers import cli, snapshots
+from helpers import cli, project_folder, snapshots
 from helpers.cli import swarm
 from helpers.clocks import Clocks
 from helpers.https_lab import Https
@@ -190,6 +190,33 @@ def check_project_files(lab, full):
             ["built before", "first\r\n", "a single file", "from the project"]
         assert os.statvfs(inside(web, "/conf")).f_flag & os.ST_RDONLY
         assert "URL=db://:p@ssword@db" in read(web, "/proc/1/environ").split("\0")
+
+
+def wait_claims(lab, stack, expected):
+    """"expected" has the service and the target of each claim."""
+    wait_for(f"the claims of {stack}", lambda: set(expected) <= {
+        (c["Service"], c["Target"]) for c in lab.api("GET", f"/stacks/{stack}/claims")["Claims"]})
+
+
+def check_dropped_mounts_are_refused(lab, stack, folder, edits):
+    """Each edit is a text of compose.yaml, its replacement, and the volume that the service would lose."""
+    file = folder / "compose.yaml"
+    text = file.read_text()
+    for old, new, volume in edits:
+        assert old in text
+        file.write_text(text.replace(old, new))
+        said = swarm(lab, "deploy", stack, cwd=folder, status=1).output
+        assert f"volume {volume} on " in said and f"swarm stack claim {stack} " in said, said
+    file.write_text(text)
+
+
+def check_project_claims(lab, folder, full):
+    """It must precede the first deploy by the current release."""
+    project_folder.commit(folder, {name: (folder / name).read_bytes() for name in ("compose.yaml", *PROJECT)})
+    wait_claims(lab, "shop", [("shop_db", "/rows"), ("shop_db", "/unnamed"), *[("shop_web", "/uploads")] * full])
+    check_dropped_mounts_are_refused(lab, "shop", folder, [
+        ('"rows:/rows", ', "", "shop_rows"), ("  db:", "  pg:", "shop_db.unnamed.1"),
+        *[(', "./uploads:/uploads"', "", "shop.uploads")] * full])
 
 
 def check_wiki_files(lab, version):

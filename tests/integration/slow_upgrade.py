@@ -61,7 +61,7 @@ class Cluster(Lab):
 
     def form(self, commit, managers=MANAGERS, workers=(WORKER,), spares=()):
         self.env["SWARM_BIN"] = earlier.build(PREVIOUS, self.folder)
-        self.up(max(*managers, *workers, *spares), join=False)
+        self.up(max((*managers, *workers, *spares)), join=False)
         for node in (*managers, *workers, *spares):
             self.run("kill", node, "all")
             self.start(node, commit)
@@ -634,6 +634,49 @@ def test_every_kind_of_volume_keeps_its_data(lab, tmp_path):
         swarm(lab, "volume", "prune", "--all", "--force", node=node)
     logs.assert_still_on_disk([copy for copy in copies if copy[1] != "project 1\n"])
     assert_only_the_diverged_copy_is_a_problem(logs)
+
+
+PROJECT_WITH_DATA = """
+x-quick: &quick {command: sleep 100000, stop_grace_period: 0s, deploy: {update_config: {monitor: 1ms}}}
+services:
+  db: {<<: *quick, image: "busybox:1", volumes: ["rows:/data"]}
+  web: {<<: *quick, image: "busybox:1", volumes: ["./uploads:/data"]}
+  queue: {<<: *quick, build: ./queue}
+volumes: {rows: {}}
+"""
+
+
+def test_project_gets_its_claims_in_an_upgrade_and_in_a_restore(lab, tmp_path):
+    services, folder = ("shop_db", "shop_web", "shop_queue"), tmp_path / "shop"
+
+    def check():
+        lab.wait_upgraded()
+        frozen.wait_claims(lab, "shop", [(name, "/data") for name in services])
+        frozen.check_dropped_mounts_are_refused(lab, "shop", folder, [
+            (', volumes: ["rows:/data"]', "", "shop_rows"), (', volumes: ["./uploads:/data"]', "", "shop.uploads"),
+            ("  queue:", "  jobs:", "shop_queue.data.1")])
+        assert [frozen.read(lab.wait_running(name, 1)[0], "/data/file") for name in services] == list(services)
+
+    lab.form(PREVIOUS, managers=(1,), workers=())
+    project_folder.commit(folder, {"compose.yaml": PROJECT_WITH_DATA, "uploads/seed": "",
+                                   "queue/Dockerfile": "FROM busybox:1\nVOLUME /data\n"})
+    lab.swarm("deploy", cwd=folder)
+    for name in services:
+        pathlib.Path(inside(lab.running(name)[0], "/data/file")).write_text(name)
+    with snapshots.RestServer(lab, snapshots.quick_repository(tmp_path / "repository")) as server:
+        (tmp_path / "key").write_text(snapshots.schedule(lab, server.url))
+        snapshots.create(lab)
+        containers = lab.containers(1)
+        lab.change(1)
+        check()
+        swarm(lab, "deploy", cwd=folder)
+        assert lab.containers(1) == containers
+
+        lab.run("kill", 1, "all")
+        shutil.rmtree(f"/var/lib/swarm-lab/{lab.name}/1")
+        lab.start(1, CURRENT)
+        swarm(lab, "snapshot", "restore", "--key-file", tmp_path / "key", "--advertise-addr", lab.ip(1))
+        check()
 
 
 def test_running_task_keeps_its_host_name_and_its_files(lab):

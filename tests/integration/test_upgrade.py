@@ -150,7 +150,7 @@ def check_project(lab, then):
     """Deploying the same files again loses nothing, and changed ones arrive."""
     full = "availability" in then
     folder = frozen.data_folder(lab) / "project"
-    project_folder.commit(folder, {name: (folder / name).read_bytes() for name in ("compose.yaml", *frozen.PROJECT)})
+    frozen.check_project_claims(lab, folder, full)
     frozen.check_project_files(lab, full)
     said = swarm(lab, "deploy", "--dry-run", "shop", cwd=folder).stdout
     assert not full or ("./conf: unchanged" in said and "./motd: unchanged" in said), said

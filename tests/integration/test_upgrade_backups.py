@@ -82,6 +82,7 @@ def test_old_repository_is_restored(name):
             swarm(lab, "service", "scale", "--detach", "idle=1")
             frozen.wait_files(lab, [row for row in then["files"] if not row[0].startswith(not_saved)])
             frozen.check_project_files(lab, True)
+            frozen.check_project_claims(lab, lab.former / "project", True)
             frozen.check_port_stays_open(lab, 2)
             frozen.check_route_with_utf16_secret(lab)
         if "stacks" in then:
