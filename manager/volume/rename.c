@@ -58,9 +58,10 @@ static bool runs_after_deploy(const struct view_service *s)
     return s->s->stopped_with_stack;
 }
 
-/* True if this deploy has removed a service that wrote to the directory of @m, which may be NULL. The claims follow the
- * services only when a deploy has written them all. */
-static bool has_removed_writer(const struct view *v, const char *stack, const Swarm__V1__Mount *m)
+/* True if a service of @stack other than @except has a claim on the source of @m, which may be NULL. One that this deploy has
+ * removed still counts, because the claims follow the services only when it has written them all. */
+static bool has_other_writer(const struct view *v, const char *stack, const Swarm__V1__Mount *m,
+                             const struct view_service *except)
 {
     const Swarm__V1__StackClaims *all = claims_stored(v, stack);
 
@@ -69,7 +70,7 @@ static bool has_removed_writer(const struct view *v, const char *stack, const Sw
 
         if (c->state == CLAIM_STATE(MOUNTED) && c->mount != nullptr &&
             strcmp(c->mount->source, m->source) == 0 &&
-            view_service_by_name(v, c->service) == nullptr)
+            view_service_by_name(v, c->service) != except)
             return true;
     }
     return false;
@@ -77,7 +78,7 @@ static bool has_removed_writer(const struct view *v, const char *stack, const Sw
 
 /* True if @s may be meant to replace @absent, which this deploy does not write. A job ends by itself, so it holds only
  * another job. A service that a restored revision keeps has run beside the others. A project removes what has left its file,
- * so a service that it keeps is in an inactive profile. That matters only if it runs, and @s replaces no other one. */
+ * so a service that it keeps is in an inactive profile. That matters only if it runs, and has had the data to itself. */
 static bool may_hold(const struct view *v, const Swarm__V1__Service *s,
                      const struct view_service *absent)
 {
@@ -91,7 +92,7 @@ static bool may_hold(const struct view *v, const Swarm__V1__Service *s,
         return false;
     if (a != nullptr && a->is_project)
         return !mode_is_job(absent->s->spec) && runs_after_deploy(absent) &&
-               !has_removed_writer(v, stack, shared_mount_find(s->spec, absent->s->spec));
+               !has_other_writer(v, stack, shared_mount_find(s->spec, absent->s->spec), absent);
     return !mode_is_job(absent->s->spec) || mode_is_job(s->spec);
 }
 

@@ -513,7 +513,7 @@ static void store_claims(void)
     model_commit(&m, x);
 }
 
-static void running_service_of_another_profile_holds_only_an_additional_writer(void **)
+static void running_service_of_another_profile_holds_only_data_that_it_does_not_share(void **)
 {
     deploy(entry("worker", "app:1", WITH_DATA), entry("kept", "tool:1", WITH_DATA));
     works();
@@ -527,7 +527,12 @@ static void running_service_of_another_profile_holds_only_an_additional_writer(v
     works();
     store_claims();
     deploy(entry("worker", "app:1", WITH_DATA), entry("second", "tool:1", WITH_DATA));
-    assert_int_equal(task_of("second"), 0);
+    assert_int_not_equal(task_of("second"), 0);
+    deploy(entry("web", "web:1", nullptr), nullptr);
+    works();
+    store_claims();
+    deploy(entry("web", "web:1", nullptr), entry("third", "tool:2", WITH_DATA));
+    assert_int_equal(task_of("third"), 0);
 }
 
 static void static_address_is_kept_for_a_service_that_a_later_batch_creates(void **state)
@@ -981,7 +986,7 @@ int main(void)
         TEST(withdrawal_does_not_pass_a_rename_that_stayed_with_a_newer_image),
         TEST(file_with_both_services_ends_the_wait_after_a_repeated_deploy),
         TEST(rollback_does_not_start_the_service_for_which_another_only_waited),
-        TEST(running_service_of_another_profile_holds_only_an_additional_writer),
+        TEST(running_service_of_another_profile_holds_only_data_that_it_does_not_share),
         TEST(withdrawal_leaves_only_the_data_of_the_failed_request),
         TEST(service_that_had_completed_is_not_run_again),
         TEST(every_listed_revision_that_has_worked_keeps_its_images),
