@@ -325,6 +325,19 @@ static bool has_user(const struct inventory *x, const Swarm__V1__VolumeCopy *cop
     return false;
 }
 
+/* True if a decision has given up a copy with data. Its empty successor must stay the home until a service uses it, as after
+ * "volume use --empty" for a stack that is about to be deployed. */
+static bool replaces_data(const struct inventory *x)
+{
+    for (size_t i = 0; i < x->record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = x->record->copies[i];
+
+        if (copy->node != 0 && copy->has_data && copy->n_users == 0 && !volume_copy_holds(copy))
+            return true;
+    }
+    return false;
+}
+
 /* @has_service: a service that exists has or had data in one of the copies. */
 static bool is_needed(const struct inventory *x, Swarm__V1__VolumeCopy *copy, bool has_service)
 {
@@ -340,7 +353,8 @@ static bool is_needed(const struct inventory *x, Swarm__V1__VolumeCopy *copy, bo
         (node != NULL || copy->has_data))
         return true;
     if (!copy->has_data && copy->n_users > 0) {
-        if (has_user(x, copy) || local_volume_is_in_use(x->view, node, name))
+        if (has_user(x, copy) || local_volume_is_in_use(x->view, node, name) ||
+            (node != nullptr && replaces_data(x)))
             return true;
         while (copy->n_users > 0)
             volume_edit_remove_user(copy->users, &copy->n_users, 0);

@@ -99,6 +99,40 @@ static bool join_group(const struct placement *p, bool tied)
     return false;
 }
 
+/* Return: a node on which the replica @slot has data; or 0. */
+static uint64_t data_node_of(const struct placement *p, uint64_t slot)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes its = {};
+
+    local_data_of_slot(p->view, p->spec, p->q->task->service->o->id, slot, &its);
+    for (size_t i = 0; i < its.n; i++) {
+        const Swarm__V1__VolumeCopy *home =
+            volume_copy_of(volume_batch_get(&p->records, its.names[i]),
+                           (struct volume_slot){ p->slot.service, slot });
+
+        if (home != nullptr && home->has_data)
+            return home->node;
+    }
+    return 0;
+}
+
+/* The replicas are to share the new volume of @n, so it belongs where one of them has data already. */
+static bool join_replicas(const struct placement *p, const struct volume_need *n)
+{
+    constexpr uint64_t SLOTS_MAX = 64;
+
+    if (n->home != nullptr || p->key != 0 || (n->flags & LOCAL_OF_SLOT) ||
+        !(n->flags & LOCAL_WRITABLE) || !mode_is_replicated(p->spec))
+        return false;
+    for (uint64_t slot = 1; slot <= SW_MIN(mode_replicas(p->spec), SLOTS_MAX); slot++) {
+        const uint64_t node = slot != p->slot.number ? data_node_of(p, slot) : 0;
+
+        if (node != 0)
+            return stay(p, n, node);
+    }
+    return false;
+}
+
 /* True if the replica has used @copy, which is no home. A task that a restored state lacks may still write to it. */
 static bool was_own(const struct placement *p, const Swarm__V1__VolumeCopy *copy)
 {
@@ -115,6 +149,11 @@ void place_choose_without_data(const struct placement *p)
     each_need(n, a)
     {
         if (is_active(p, n, n->home) && !n->home->leaving && stay(p, n, n->home->node))
+            return;
+    }
+    each_need(n, a)
+    {
+        if (a->verdict == VOLUME_ANYWHERE && join_replicas(p, n))
             return;
     }
     if (join_group(p, false))

@@ -920,6 +920,31 @@ static void group_runs_on_one_machine_before_the_service_that_connects_it_exists
     assert_true(runs_on(a, 2) == 0 && runs_on(b, 1) == 0 && runs_on(c, 1) == 0);
 }
 
+static void new_shared_volume_is_created_where_a_replica_has_data(void **)
+{
+    const uint64_t db = deploy_db(SOURCELESS, nullptr);
+    Swarm__V1__Service *s;
+
+    crowd(0);
+    s = with(model_edit(&m, db), NAMED, "wal");
+    s->spec->replicated->replicas = 2;
+    update(s);
+    assert_runs(db, 1, 0, "rows");
+    assert_int_equal(runs_on(db, 2), 0);
+}
+
+static void empty_home_stays_until_a_service_uses_it(void **)
+{
+    uint64_t next;
+
+    model_delete(&m, deploy_db(NAMED, nullptr));
+    elapse(60);
+    assert_int_equal(use_copy(1, "data", nullptr, true), 0);
+    elapse(60);
+    next = deploy(service("next", 1, NAMED));
+    assert_runs(next, 1, 1, "");
+}
+
 static void services_that_are_pinned_to_different_nodes_have_a_folder_each(void **state)
 {
     const uint64_t db = deploy_db(BIND, NULL);
@@ -1240,6 +1265,8 @@ int main(void)
         M(reader_of_logs_follows_their_writer),
         M(label_or_another_writer_makes_logs_data),
         M(slot_volume_that_is_listed_only_between_two_steps_delays_no_task),
+        M(new_shared_volume_is_created_where_a_replica_has_data),
+        M(empty_home_stays_until_a_service_uses_it),
         M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),
         M(machine_that_returns_without_identities_holds_the_volume),
