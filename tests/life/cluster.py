@@ -16,6 +16,10 @@ TOOLS = f"{os.path.dirname(GIT)}:{os.defpath}"  # a long PATH would slow down ea
 class Container(abc.ABC):
     """Each path of project.PATHS is a database, which is a list of rows."""
 
+    def __init__(self, task: dict[str, Any]) -> None:
+        # What "swarm service inspect" shows, by target.
+        self.sources = {m["Target"]: m.get("Source", "") for m in task["Spec"]["ContainerSpec"].get("Mounts", ())}
+
     @abc.abstractmethod
     def mount_points(self) -> list[str]:
         ...

@@ -108,8 +108,8 @@ class User:
     def obey(self, stack: Stack, project: Project, refusal: refusals.Refusal) -> bool:
         """Pastes one of its commands. Returns False if the remedy that the user wants is an edit."""
         continues = self.c.chance(55)
-        # Nobody continues with the data of staging, or of a name that the project had long ago.
-        is_foreign = refusal.removed_stack not in ("", stack.deployed_as)
+        # Nobody continues with the data of another stack, or of a name that the project had long ago.
+        is_foreign = refusal.removed_stack not in ("", stack.deployed_as) or "earlier data of stack" in refusal.reason
         if is_foreign:
             continues = False
         elif refusal.to_continue is None and self.c.chance(50):

@@ -16,8 +16,9 @@ from life.project import IMAGES
 
 
 class LabContainer(Container):
-    def __init__(self, pid: int) -> None:
-        self.process = pathlib.Path(f"/proc/{pid}")
+    def __init__(self, task: dict[str, Any]) -> None:
+        super().__init__(task)
+        self.process = pathlib.Path("/proc", str(task["Status"]["ContainerStatus"]["PID"]))
 
     def file(self, path: str) -> pathlib.Path:
         return self.process / "root" / path.lstrip("/")
@@ -48,7 +49,7 @@ class LabCluster(Cluster):
         self.socket, self.folders = lab.sock(1), str(folders)
 
     def container(self, task: dict[str, Any]) -> Container:
-        return LabContainer(task["Status"]["ContainerStatus"]["PID"])
+        return LabContainer(task)
 
     def wait(self, seconds: float) -> None:
         time.sleep(seconds)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The oracle. It knows the files, the output of the commands and the rows in the containers."""
 import itertools
+import re
 from dataclasses import dataclass, field
 
 from life.cluster import Container
@@ -64,6 +65,7 @@ class Database:
     mount_point: str | None  # None: the path is in the container's own file system, so nothing is written there
     rows: list[str]
     password: str
+    source: str  # the volume or folder at the mount point, as the commands name it
     may_start_empty: bool = False  # the user has pasted a command that says so
     must_continue: bool = False    # likewise
     may_get_new_password: bool = False
@@ -84,6 +86,8 @@ class Stack:
     revisions: dict[int, Project] = field(default_factory=dict)
     databases: dict[Key, Database] = field(default_factory=dict)
     left: dict[Key, set[str]] = field(default_factory=dict)  # the data that each has had before
+    forgotten: dict[Key, set[str]] = field(default_factory=dict)  # that part of it which forget_left() has found
+    named: set[str] = field(default_factory=set)             # the services that a "stack claim" has named
     data: set[str] = field(default_factory=set)              # all that it has written
     written: set[str] = field(default_factory=set)           # the places that have had rows
     mounted: set[str] = field(default_factory=set)           # the places that it has ever had
@@ -102,7 +106,11 @@ def look(layout: Layout, container: Container, path: str) -> Database:
     declared = max(layout.above(path), key=len, default=None)
     if declared is not None and (mount_point is None or len(mount_point) < len(declared)):
         raise Broken("mount missing", f"{layout.service.name} has no mount at {declared}")
-    return Database(layout, mount_point, container.rows(path) if mount_point else [], container.password())
+    if mount_point is None:
+        return Database(layout, None, [], container.password(), "")
+    own = f"{layout.stack}_{layout.service.name}.{mount_point[1:].replace('/', '--')}." + "{{.Task.Slot}}"
+    return Database(layout, mount_point, container.rows(path), container.password(),
+                    container.sources.get(mount_point) or own)
 
 
 def note_decision(stack: Stack, project: Project, refusal: Refusal, continues: bool, output: str) -> None:
@@ -131,18 +139,40 @@ def note_decision(stack: Stack, project: Project, refusal: Refusal, continues: b
                 if covers(t, key.path) and source.kind is not Kind.NO_SOURCE]
             has_it = ids.get(said.owner) == key.service
             is_paired = has_it and (said.owner == said.service or (said.path == db.mount_point and is_only_data(key)))
+            is_hidden = any(covers(said.path, t) and t != said.path and covers(t, key.path)
+                            for s in project.services if s.id == key.service for t, _ in s.mounts)
+            if continues and gets_it and is_hidden and said.owner == said.service:
+                continue  # the path is in another mount, about which the refusal says nothing
             if continues and gets_it and (is_paired or (not said.owner and project == stack.project)):
                 db.must_continue = True
             elif gets_it or (has_it and said.owner != said.service and not (continues and db.must_continue)):
                 db.may_start_empty = True
     if refusal.removed_stack and not continues:  # its data is left as a whole, wherever it was mounted
-        left = {db.rows[0] for db in stack.databases.values() if db.rows and db.may_start_empty}
         for db in stack.databases.values():
-            db.may_start_empty |= bool(db.rows) and db.rows[0] in left
+            db.may_start_empty |= db.source in (refusal.to_start_empty or "").split()
+    if continues:
+        stack.named |= set(re.findall(r"_([a-z0-9]+):", refusal.to_continue or ""))
 
 
 def has_rows(now: Database, before: Database) -> bool:
     return now.rows[:len(before.rows)] == before.rows
+
+
+def is_of_another_service(stack: Stack, key: Key, now: Database) -> bool:
+    """True if another service had mounted that data before this deploy."""
+    assert now.mount_point is not None
+    return any(k.service != key.service and not db.was_absent and
+               (db.source == now.source or now.layout.place_at(now.mount_point) in db.layout.places().values())
+               for k, db in stack.databases.items())
+
+
+def forget_left(stack: Stack, seen: dict[Key, Database]) -> None:
+    """Nothing connects a service that is renamed without any of its data with what it had left."""
+    for id in {key.service for key in seen}:
+        before, now = ([db for key, db in databases.items() if key.service == id] for databases in (stack.databases, seen))
+        if any(db.layout.service.name != now[0].layout.service.name for db in before) and not (
+                {db.source for db in before if db.rows and not db.was_absent} & {db.source for db in now}):
+            stack.forgotten |= {key: set(rows) for key, rows in stack.left.items() if key.service == id}
 
 
 def may_differ(stack: Stack, key: Key, before: Database, now: Database, seen: dict[Key, Database]) -> bool:
@@ -154,7 +184,7 @@ def may_differ(stack: Stack, key: Key, before: Database, now: Database, seen: di
     if before.was_absent:
         return before.layout.above(key.path) != now.layout.above(key.path)
     if now.rows and now.rows[0] in stack.left.get(key, ()):
-        return False
+        return now.rows[0] in stack.forgotten.get(key, ()) and is_of_another_service(stack, key, now)
     # The file switches it to other existing data.
     place = now.layout.place_at(now.mount_point) if now.mount_point else None
     if place is not None and place != before.layout.place_at(before.mount_point) and not before.must_continue:
@@ -204,6 +234,7 @@ def check_rows(stack: Stack, project: Project, containers: dict[str, list[Contai
                                                       before.was_absent):
             raise Broken("data continues with another generated password",
                          f"{stack.name}_{now.layout.service.name} has {now.rows} in {key.path}")
+    forget_left(stack, seen)
     for key, before in stack.databases.items():
         layout = layouts.get(key.service)
         # A service that is scaled to 0 stays, unless it is renamed meanwhile.
@@ -213,6 +244,7 @@ def check_rows(stack: Stack, project: Project, containers: dict[str, list[Contai
     for key, now in seen.items():
         if now.rows and now.mount_point is not None:
             stack.left.get(key, set()).discard(now.rows[0])
+            stack.forgotten.get(key, set()).discard(now.rows[0])
             stack.written.add(now.layout.place_at(now.mount_point))
     stack.databases.update(seen)
     stack.mounted |= stack.places(project)
@@ -255,6 +287,10 @@ def touches_data(stack: Stack, project: Project, others: list[Stack], has_remove
     if stack.project is None or stack.deployed_as != stack.name:
         return has_removed_data
     old, new = stack.layouts(stack.project), stack.layouts(project)
+    # A decision for one service stays with its name, so the same file can mean other data after a rename.
+    if any(old[id].service.name != new[id].service.name and stack.named & {old[id].service.name, new[id].service.name}
+           for id in old.keys() & new.keys()):
+        return True
     for key, before in stack.databases.items():
         if (before.rows or stack.left.get(key)) and key.service in old and key.service in new:
             if changes_database(key, before, old[key.service], new[key.service]):

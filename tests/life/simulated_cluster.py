@@ -26,8 +26,9 @@ SIMULATOR = os.path.join(BIN, "../tests/sim_system")
 class SimulatedContainer(Container):
     """The simulator says which content is mounted where, and the cluster object has the rows of each content."""
 
-    def __init__(self, cluster: "SimulatedCluster", task: str) -> None:
-        self.cluster, self.task = cluster, task
+    def __init__(self, cluster: "SimulatedCluster", task: dict[str, Any]) -> None:
+        super().__init__(task)
+        self.cluster, self.task = cluster, task["ID"]
 
     @property
     def inside(self) -> Any:
@@ -81,7 +82,7 @@ class SimulatedCluster(Cluster):
         raise Broken("the simulator fails", self.output)
 
     def container(self, task: dict[str, Any]) -> Container:
-        return SimulatedContainer(self, task["ID"])
+        return SimulatedContainer(self, task)
 
     def containers(self, service: str) -> list[Container]:
         if service not in self.running:

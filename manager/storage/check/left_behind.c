@@ -51,6 +51,8 @@ struct pairing {
     bool has_mounted;
     int64_t created_ns;    /* of the stack's oldest service; 0: it has none */
     struct sw_map running; /* the stacks that have a service */
+    struct sw_map
+        declined; /* the sources that the project has left under a later name than that of @owner */
 };
 
 static void pairing_fini(struct pairing *p)
@@ -61,6 +63,7 @@ static void pairing_fini(struct pairing *p)
     sw_free(p->left);
     sw_map_fini(&p->mounted);
     sw_map_fini(&p->running);
+    sw_map_fini(&p->declined);
     sw_strs_fini(&p->sources);
 }
 
@@ -92,6 +95,15 @@ static bool is_refused(const struct losses *all, const Swarm__V1__StackClaim *c)
     return false;
 }
 
+/* Which service has left it does not matter, because that may have had several names since. */
+static bool was_left(const struct pairing *p, const Swarm__V1__StackClaims *claims, char *source)
+{
+    const Swarm__V1__StackClaim of_anybody = { .service = (char[]){ "" }, .source = source };
+
+    return claims_find(claims, nullptr, source, CLAIM_STATE(LEFT)) != nullptr &&
+           claim_data(p->view, &of_anybody, 0).node != 0;
+}
+
 static void find_places(struct pairing *p)
 {
     const struct losses *all = p->all;
@@ -104,14 +116,12 @@ static void find_places(struct pairing *p)
     for (size_t i = 0; i < all->next->n_claims; i++) {
         const Swarm__V1__StackClaim *c = all->next->claims[i];
         const struct check_service *s = sw_strmap_get(&all->services, c->service);
-        const Swarm__V1__StackClaim *former;
         bool is_older;
 
         if (!s->is_examined || sw_strmap_get(&seen, c->source) != nullptr)
             continue;
         sw_strmap_set(&seen, c->source, p);
-        former = claims_find(all->now, c->service, c->source, CLAIM_STATE(LEFT));
-        is_older = former != nullptr && claim_data(p->view, former, 0).node != 0;
+        is_older = was_left(p, all->now, c->source);
         if (is_refused(all, c) ||
             (!is_older && losses_has_files(all, c, check_first_slot(s->spec))))
             continue;
@@ -120,6 +130,22 @@ static void find_places(struct pairing *p)
                   losses_has_project_files(s, c->mount) ? MATCH_PATH : MATCH_NOTHING);
     }
     p->n_known = p->n_places;
+}
+
+/* A folder, or a volume with a name of its own, is still older data when the project has another name. */
+static void add_older_places(struct pairing *p, const Swarm__V1__StackClaims *its)
+{
+    const Swarm__V1__StackClaims *next = p->all->next;
+
+    for (size_t i = 0; i < next->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = next->claims[i];
+
+        if (was_left(p, its, c->source) && !is_refused(p->all, c) &&
+            claims_find(next, nullptr, c->source, CLAIM_STATE(MOUNTED)) == c &&
+            claims_find(its, nullptr, c->source, CLAIM_STATE(ORPHANED)) == nullptr &&
+            claims_find(its, nullptr, c->source, CLAIM_STATE(MOUNTED)) == nullptr)
+            add_place(p, c, LOSS_OLDER, MATCH_NOTHING);
+    }
 }
 
 static bool has_same_part(const char *stack, const char *name, const char *other_stack,
@@ -209,6 +235,13 @@ static const char *name_in_file(const char *stack, const Swarm__V1__StackClaims 
     return claims_own_part(stack, c->source);
 }
 
+/* For data that is not of this stack. */
+static bool is_declined(const struct pairing *p, const char *source)
+{
+    return claims_find(p->all->now, nullptr, source, CLAIM_STATE(LEFT)) != nullptr ||
+           sw_strmap_get(&p->declined, source) != nullptr;
+}
+
 static void add_left(struct pairing *p, const Swarm__V1__StackClaims *claims,
                      const Swarm__V1__StackClaim *c, enum match least, const char *name)
 {
@@ -216,8 +249,7 @@ static void add_left(struct pairing *p, const Swarm__V1__StackClaims *claims,
         c->is_released ? (struct claim_data){} : claim_data(p->view, c, 0);
 
     if (data.node == 0 || stays_mounted(p, c->source) ||
-        (p->owner != nullptr &&
-         claims_find(p->all->now, nullptr, c->source, CLAIM_STATE(LEFT)) != nullptr))
+        (p->owner != nullptr && is_declined(p, c->source)))
         return;
     for (size_t i = 0; i < p->all->n + p->n_left; i++) {
         const Swarm__V1__StackClaim *other =
@@ -322,8 +354,10 @@ static bool is_new_since(const struct pairing *p, uint64_t removed_ns)
     const Swarm__V1__StackClaims *now = p->all->now;
 
     for (size_t i = 0; i < now->n_claims; i++) {
-        /* It has had data under this name. */
-        if (now->claims[i]->state != CLAIM_STATE(MOUNTED) && *now->claims[i]->service != '\0')
+        const Swarm__V1__StackClaim *c = now->claims[i];
+
+        /* It has had data under this name. With its first service, it may have got what a removed stack had left. */
+        if (c->state == CLAIM_STATE(ORPHANED) || (p->created_ns == 0 && *c->service != '\0'))
             return false;
     }
     return d->copy == nullptr && !now->is_copy &&
@@ -349,7 +383,8 @@ static bool find_loss(const struct pairing *p, const Swarm__V1__StackClaims *its
     l->source = place->source;
     /* The new stack lacks the aliases of the removed one, so the same files can now mean what the service had left. */
     return strcmp(place->source, l->claim->source) != 0 &&
-           (l->kind == LOSS_EMPTY || alias_has_source(its, l->claim->source));
+           (l->kind == LOSS_EMPTY || alias_has_source(its, l->claim->source) ||
+            claims_find(its, l->claim->service, place->source, CLAIM_STATE(LEFT)) != nullptr);
 }
 
 /* A service stays when its project is renamed. This finds the losses in which no data and empty place are a pair. */
@@ -368,8 +403,7 @@ static void check_same_services(struct pairing *p, const char *stack,
                           .claim = c,
                           .stack = stack };
 
-        if (l.service != nullptr && c->state != CLAIM_STATE(LEFT) &&
-            claims_find(all->now, nullptr, c->source, CLAIM_STATE(LEFT)) == nullptr &&
+        if (l.service != nullptr && c->state != CLAIM_STATE(LEFT) && !is_declined(p, c->source) &&
             (l.data = claim_data(p->view, c, 0)).node != 0 && find_loss(p, its, &l))
             losses_add(all, l);
     }
@@ -425,6 +459,25 @@ static void check_secrets(struct pairing *p, const char *stack, const Swarm__V1_
     }
 }
 
+static bool is_continued(const struct pairing *p, const Swarm__V1__StackClaims *its)
+{
+    for (size_t i = 0; i < its->n_claims; i++) {
+        if (its->claims[i]->state != CLAIM_STATE(LEFT) &&
+            claims_find(p->all->next, nullptr, its->claims[i]->source, CLAIM_STATE(MOUNTED)) !=
+                nullptr)
+            return true;
+    }
+    return false;
+}
+
+static void note_declined(struct pairing *p, const Swarm__V1__StackClaims *its)
+{
+    for (size_t i = 0; i < its->n_claims; i++) {
+        if (*its->claims[i]->service == '\0')
+            sw_strmap_set(&p->declined, its->claims[i]->source, p);
+    }
+}
+
 static void pair_removed_stack(struct pairing *p, const char *stack)
 {
     const struct data_deploy *d = p->all->k->deploy;
@@ -433,11 +486,14 @@ static void pair_removed_stack(struct pairing *p, const char *stack)
     enum data_project project;
 
     if (its->is_copy || strcmp(stack, p->all->stack) == 0 ||
-        sw_strmap_get(&p->running, stack) != nullptr ||
         !is_new_since(p, its->removed_ns != 0 ? its->removed_ns : INT64_MAX))
         return;
     project = d->project_of != nullptr ? d->project_of(d->arg, stack) : DATA_PROJECT_UNKNOWN;
     p->owner = stack;
+    if (project == DATA_PROJECT_SAME) {
+        losses_check_successors(p->all, its, stack);
+        add_older_places(p, its);
+    }
     for (size_t i = 0; project != DATA_PROJECT_OTHER && i < its->n_claims; i++) {
         if (its->claims[i]->state != CLAIM_STATE(LEFT))
             add_left(p, its, its->claims[i], MATCH_NOTHING,
@@ -449,6 +505,37 @@ static void pair_removed_stack(struct pairing *p, const char *stack)
     /* Continuing with any of its data takes the secrets along. */
     if (p->all->n == n && project != DATA_PROJECT_OTHER)
         check_secrets(p, stack, its);
+    /* If the user starts without this stack's data too, it may have been staging, so its decisions do not count. */
+    if (p->all->n > n || is_continued(p, its))
+        note_declined(p, its);
+}
+
+static uint64_t removal_of(const struct pairing *p, const char *stack)
+{
+    const uint64_t removed_ns = claims_stored(p->view, stack)->removed_ns;
+
+    return removed_ns != 0 ? removed_ns : UINT64_MAX;
+}
+
+/* The one that was removed last comes first. */
+static void pair_removed_stacks(struct pairing *p)
+{
+    SW_CLEANUP(sw_free_ptr) const char **stacks = nullptr;
+    size_t n = 0;
+
+    resource_each(r, p->view, RESOURCE_STACK_CLAIMS)
+    {
+        size_t at = n;
+
+        if (sw_strmap_get(&p->running, r->name) != nullptr || !is_new_since(p, 0))
+            continue;
+        sw_array_grow(stacks, n, 1);
+        for (n++; at > 0 && removal_of(p, stacks[at - 1]) < removal_of(p, r->name); at--)
+            stacks[at] = stacks[at - 1];
+        stacks[at] = r->name;
+    }
+    for (size_t i = 0; i < n; i++)
+        pair_removed_stack(p, stacks[i]);
 }
 
 static bool is_claimed(const struct view *v, const char *source)
@@ -590,7 +677,7 @@ void losses_find_left_behind(struct losses *all)
             p.created_ns = (int64_t)s->s->meta->created_ns;
     }
     pair_own_data(&p);
-    resource_each(r, p.view, RESOURCE_STACK_CLAIMS) pair_removed_stack(&p, r->name);
+    pair_removed_stacks(&p);
     if (p.n_known > 0)
         pair_unclaimed(&p);
 }

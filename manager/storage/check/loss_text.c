@@ -48,7 +48,8 @@ static void put_other_subpath(struct sw_buf *out, const struct loss *l)
 static void put_place(struct sw_buf *out, const struct loss *l)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *name = source_in_slot(l->source != nullptr ? l->source : "", l->data.slot);
+    char *name = source_in_slot(l->source != nullptr ? l->source : "",
+                                SW_MAX(l->data.slot, check_first_slot(l->service->spec)));
 
     sw_buf_printf(out, "service %s ", service_of(l));
     if (l->kind == LOSS_NOTHING)
@@ -97,6 +98,17 @@ static void put_cause(struct sw_buf *out, const struct view *v, const struct los
 
 /* ---- the commands of a stack ----------------------------------------------------------------- */
 
+/* True if another service of the deploy gets the place of @l too. The older data may be its own. */
+static bool has_other_service(const struct losses *all, const struct loss *l)
+{
+    for (size_t i = 0; i < all->next->n_claims; i++) {
+        if (strcmp(all->next->claims[i]->source, l->source) == 0 &&
+            strcmp(all->next->claims[i]->service, service_of(l)) != 0)
+            return true;
+    }
+    return false;
+}
+
 /* The PLACE of "stack claim", for sw_free(). A name means the same in all services, unless @is_for_one, or others are
  * to keep what it stands for now. In a revision, a name may be the result of an alias, and then gets no other for all services. */
 static char *place_word(const struct losses *all, const struct loss *l, bool is_for_one)
@@ -104,7 +116,8 @@ static char *place_word(const struct losses *all, const struct loss *l, bool is_
     SW_CLEANUP(sw_free_ptr) char *name = losses_declared_name(all, l->service, l->target);
 
     if (*name != '\0' && !is_for_one && !all->k->deploy->is_rollback &&
-        !alias_has_source(all->now, name) && (l->kind != LOSS_OLDER || l->stack == nullptr) &&
+        !alias_has_source(all->now, name) &&
+        (l->kind != LOSS_OLDER || (l->stack == nullptr && !has_other_service(all, l))) &&
         alias_find(all->now, service_of(l), l->target, name) == nullptr &&
         claims_find(all->now, nullptr, l->source, CLAIM_STATE(MOUNTED)) == nullptr)
         return sw_steal(name);
@@ -116,15 +129,15 @@ static char *release_word(const struct losses *all, const struct loss *l)
 {
     size_t n_paths = 0;
 
-    if (!is_own(l))
+    if (!is_own(l) && !(l->is_of_successor && l->stack == nullptr))
         return sw_strdup(l->claim->source);
     for (size_t i = 0; i < all->now->n_claims; i++) {
         const Swarm__V1__StackClaim *c = all->now->claims[i];
 
-        n_paths += c->state != CLAIM_STATE(LEFT) && strcmp(c->service, service_of(l)) == 0 &&
+        n_paths += c->state != CLAIM_STATE(LEFT) && strcmp(c->service, l->claim->service) == 0 &&
                    strcmp(c->source, l->claim->source) == 0;
     }
-    return sw_asprintf("%s:%s%s%s", service_of(l), l->claim->source, n_paths > 1 ? ":" : "",
+    return sw_asprintf("%s:%s%s%s", l->claim->service, l->claim->source, n_paths > 1 ? ":" : "",
                        n_paths > 1 ? l->claim->target : "");
 }
 
@@ -135,6 +148,8 @@ static bool can_pass(const struct losses *all, const struct loss *l)
         source_mount_at(declared != nullptr ? declared : l->service->spec, l->target);
 
     if (l->kind == LOSS_SUBPATH) /* an alias replaces the volume, and not the path in it */
+        return false;
+    if (l->is_switched) /* the two paths would have different data */
         return false;
     /* An import is never replicated. */
     return all->stack != nullptr && l->kind != LOSS_HIDDEN && l->kind != LOSS_SECRET &&
@@ -296,12 +311,16 @@ static void refuse_taken(const struct losses *all, const struct loss *l)
         sw_free(own);
         own = sw_asprintf("%s-%u", l->source, n);
     }
-    sw_buf_printf(&text,
-                  "service %s would write to %s %s at %s, which service %s has taken over under "
-                  "another name\n"
-                  "  To continue with the data in both services, if their programs expect that, "
-                  "run: swarm stack claim %s",
-                  service_of(l), folder_noun(name), name, l->target, l->claim->service, all->stack);
+    sw_buf_printf(&text, "service %s would write to %s %s at %s, which ", service_of(l),
+                  folder_noun(name), name, l->target);
+    if (l->stack != nullptr)
+        sw_buf_printf(&text, "has earlier data of stack %s\n  To continue with the data", l->stack);
+    else
+        sw_buf_printf(&text,
+                      "service %s has taken over under another name\n"
+                      "  To continue with the data in both services, if their programs expect that",
+                      l->claim->service);
+    sw_buf_printf(&text, ", run: swarm stack claim %s", all->stack);
     check_put_word(&text, l->source);
     check_put_word(&text, place);
     sw_buf_printf(&text, "\n  To start empty, run: swarm stack claim %s", all->stack);

@@ -130,11 +130,10 @@ static bool is_left_by_all(const Swarm__V1__StackClaims *now, const char *source
            claims_find(now, nullptr, source, CLAIM_STATE(ORPHANED)) == nullptr;
 }
 
-/* The users of a home also show what a service had before its stack had claims. */
-static bool has_left(const struct losses *all, const struct check_service *s, const char *target,
-                     const char *source, const char *name)
+/* @service: the name that @s has in all->now. The users of a home also show what a service had before its stack had claims. */
+static bool has_left(const struct losses *all, const struct check_service *s, const char *service,
+                     const char *target, const char *source, const char *name)
 {
-    const char *service = s->spec->annotations->name;
     const Swarm__V1__Volume *record = volume_record(all->k->view, name);
     bool has_used = claims_find(all->now, service, source, CLAIM_STATE(LEFT)) != nullptr;
 
@@ -150,6 +149,7 @@ static bool has_left(const struct losses *all, const struct check_service *s, co
     has_used |= is_left_by_all(all->now, source);
     return has_used && source_data_node(all->k->view, name, nullptr) != 0 &&
            claims_find(all->now, service, source, CLAIM_STATE(ORPHANED)) == nullptr &&
+           claims_find(all->now, service, source, CLAIM_STATE(MOUNTED)) == nullptr &&
            (s->stored == nullptr ||
             !losses_is_mounted_by(all->k->view, s->stored->s->spec, source));
 }
@@ -197,7 +197,8 @@ static void compare_slots(struct losses *all, struct loss l, const Swarm__V1__St
             return;
         }
         /* Only a stack can store the decision to return. */
-        l.kind = all->stack != nullptr && has_left(all, l.service, l.target, place->source, gets)
+        l.kind = all->stack != nullptr &&
+                         has_left(all, l.service, l.claim->service, l.target, place->source, gets)
                      ? LOSS_OLDER
                      : LOSS_EMPTY;
         if (l.kind == LOSS_OLDER || !losses_has_files(all, place, l.data.slot)) {
@@ -269,7 +270,7 @@ static bool is_switched_above(struct losses *all, const struct check_service *s,
     return strcmp(place->source, c->source) != 0 &&
            losses_claim_at(all->now, c->service, above->target) == nullptr &&
            source_exists(all->k->view, name) &&
-           !has_left(all, s, above->target, place->source, name);
+           !has_left(all, s, c->service, above->target, place->source, name);
 }
 
 /* Images move their VOLUME up when they change where the data is, as PostgreSQL 18 has. */
@@ -293,6 +294,9 @@ static void check_new_volumes(struct losses *all, struct loss l)
         if (l.data.node == 0 || losses_has_files(all, place, l.data.slot))
             continue;
         l.kind = LOSS_COVERED;
+        l.is_switched = claims_find_at(all->next, s->spec->annotations->name, l.target,
+                                       l.claim->source, CLAIM_STATE(MOUNTED)) == nullptr &&
+                        source_mount_at(s->spec, l.target) != nullptr;
         l.target = path;
         l.source = place->source;
         losses_add(all, l);
@@ -343,7 +347,7 @@ static bool check_place_inside(struct losses *all, struct loss l, const char *pa
         return false;
     name = source_in_slot(place->source, SW_MAX(l.data.slot, check_first_slot(s->spec)));
     if (losses_has_files(all, place, SW_MAX(l.data.slot, check_first_slot(s->spec))) &&
-        !has_left(all, s, path, place->source, name))
+        !has_left(all, s, l.claim->service, path, place->source, name))
         return false;
     l.kind = LOSS_HIDDEN;
     l.target = path;
@@ -365,7 +369,7 @@ static void check_places_inside(struct losses *all, struct loss l)
         is_done = check_place_inside(all, l, s->facts->image_volumes.v[i]);
 }
 
-static void check_claim(struct losses *all, const struct check_service *s,
+void losses_check_claim(struct losses *all, const struct check_service *s,
                         const Swarm__V1__StackClaim *c)
 {
     const Swarm__V1__Mount *m = source_mount_at(s->spec, c->target);
@@ -426,6 +430,46 @@ static const Swarm__V1__StackClaim *find_rival(const struct losses *all,
     return nullptr;
 }
 
+/* Staging must not get the data of production while that has a revision without it. What a service of that stack mounts is
+ * refused by sharing.c. Return: the claim of the running stack *@stack of the same project; or NULL. */
+static const Swarm__V1__StackClaim *find_former_owner(const struct losses *all,
+                                                      const struct check_service *s,
+                                                      const Swarm__V1__StackClaim *place,
+                                                      const char **stack)
+{
+    const struct data_deploy *d = all->k->deploy;
+    const Swarm__V1__Mount *m = place->mount;
+
+    if (d->project_of == nullptr || m == nullptr ||
+        folder_mount_use(s->spec->annotations, m) == SW_MOUNT_SHARED ||
+        (!folder_is_name(place->source) && check_stack_of_mount(m) == nullptr) ||
+        claims_own_part(all->stack, place->source) != nullptr ||
+        claims_find(all->now, nullptr, place->source, CLAIM_STATE(MOUNTED)) != nullptr ||
+        claims_find(all->now, nullptr, place->source, CLAIM_STATE(ORPHANED)) != nullptr ||
+        claims_find(all->now, nullptr, place->source, CLAIM_STATE(LEFT)) != nullptr ||
+        alias_has_source(all->now, place->source))
+        return nullptr;
+    resource_each(r, d->view, RESOURCE_STACK_CLAIMS)
+    {
+        const Swarm__V1__StackClaims *its = claims_stored(d->view, r->name);
+
+        if (its->removed_ns != 0 ||
+            claims_find(its, nullptr, place->source, CLAIM_STATE(MOUNTED)) != nullptr)
+            continue;
+        for (size_t i = 0; i < its->n_claims; i++) {
+            const Swarm__V1__StackClaim *c = its->claims[i];
+
+            if (strcmp(c->source, place->source) == 0 && *c->service != '\0' &&
+                claim_data(d->view, c, 0).node != 0 &&
+                d->project_of(d->arg, r->name) == DATA_PROJECT_SAME) {
+                *stack = r->name;
+                return c;
+            }
+        }
+    }
+    return nullptr;
+}
+
 /* After data2 has become another name for data, a new volume "data" may be meant to be that one, or not. */
 static void check_new_place(struct losses *all, const Swarm__V1__StackClaim *place)
 {
@@ -433,18 +477,21 @@ static void check_new_place(struct losses *all, const Swarm__V1__StackClaim *pla
     SW_CLEANUP(sw_free_ptr) char *name = nullptr;
     const Swarm__V1__StackAlias *chosen;
     const Swarm__V1__StackClaim *rival;
+    const char *stack = nullptr;
 
     if (!s->is_examined ||
         claims_find(all->now, place->service, place->source, CLAIM_STATE(MOUNTED)) != nullptr)
         return;
     name = losses_declared_name(all, s, place->target);
     chosen = alias_find(all->now, place->service, place->target, name);
-    if (chosen == nullptr && (rival = find_rival(all, place, name)) != nullptr)
+    if (chosen == nullptr && ((rival = find_rival(all, place, name)) != nullptr ||
+                              (rival = find_former_owner(all, s, place, &stack)) != nullptr))
         losses_add(all, (struct loss){ .kind = LOSS_TAKEN,
                                        .service = s,
                                        .target = place->target,
                                        .source = place->source,
-                                       .claim = rival });
+                                       .claim = rival,
+                                       .stack = stack });
 }
 
 /* ---- a deploy -------------------------------------------------------------------------------- */
@@ -518,11 +565,12 @@ void refuse_losses(const struct check_cluster *k)
         const struct check_service *s = sw_strmap_get(&all.services, c->service);
 
         if (s != nullptr && s->is_examined && c->state != CLAIM_STATE(LEFT))
-            check_claim(&all, s, c);
+            losses_check_claim(&all, s, c);
     }
     if (all.stack != nullptr) {
         for (size_t i = 0; i < all.next->n_claims; i++)
             check_new_place(&all, all.next->claims[i]);
+        losses_check_successors(&all, all.now, nullptr);
         losses_find_left_behind(&all);
     }
     ask_about_subpaths(&all);

@@ -2,7 +2,7 @@
  * losses.h - the one rule about a stack's data, which compares the claims of what runs with those of the next revision.
  * Private to this folder.
  *
- * losses.c has the part for services that stay, left_behind.c that for data which loses its last mount, and
+ * losses.c has the part for services that stay, successor.c that for renamed ones, left_behind.c that for data which loses its last mount, and
  * loss_text.c words the refusals. */
 #ifndef SWARM_MANAGER_STORAGE_CHECK_LOSSES_H
 #define SWARM_MANAGER_STORAGE_CHECK_LOSSES_H
@@ -19,7 +19,7 @@ enum loss_kind : uint8_t {
     LOSS_COVERED,  /* it is a new VOLUME above the data */
     LOSS_HIDDEN,   /* it is a new mount or VOLUME inside the data, where files may be */
     LOSS_SECRET,   /* it has the data, but not a generated secret with which that was written */
-    LOSS_TAKEN,    /* it has the data, but another service has that under another name */
+    LOSS_TAKEN, /* it has the data, but another service has that under another name, or another stack has left it */
 };
 
 /* A place at which a service would not find some data. Everything is borrowed. */
@@ -33,7 +33,9 @@ struct loss {
     const char *stack;  /* that has @claim, if it is another one; "": none has, as for an import */
     const char *secret; /* with LOSS_SECRET: its name in this stack */
     bool is_certain;    /* the place has the same name as the data, apart from that of the stack */
-    bool has_no_place;  /* only @claim, @data and @stack are set: it would be left as well */
+    bool is_switched;   /* with LOSS_COVERED: the deploy also replaces the source of @claim */
+    bool is_of_successor; /* @service replaces that of @claim */
+    bool has_no_place;    /* only @claim, @data and @stack are set: it would be left as well */
 };
 
 struct losses {
@@ -63,6 +65,13 @@ bool losses_is_mounted_by(const struct view *v, const Swarm__V1__ServiceSpec *sp
 char *losses_declared_name(const struct losses *all, const struct check_service *s,
                            const char *target);
 
+/** losses_check_claim() - add the loss, if any, that the service of @c in all->now has if @s takes its place. */
+void losses_check_claim(struct losses *all, const struct check_service *s,
+                        const Swarm__V1__StackClaim *c);
+/** losses_check_successors() - add the losses of the services in @from that new ones replace.
+ * @stack: the removed one that has @from; NULL if that is all->now */
+void losses_check_successors(struct losses *all, const Swarm__V1__StackClaims *from,
+                             const char *stack);
 /** losses_find_left_behind() - add the data that would lose its last mount while a service gets an empty place. */
 void losses_find_left_behind(struct losses *all);
 /** losses_refuse() - add the refusals for @all to their services. */

@@ -230,6 +230,51 @@ static void merge_claim(struct merge *m, const Swarm__V1__StackClaim *was)
     }
 }
 
+/* Gives @service a left claim like @c, unless it has one or still has the data there. */
+static void add_left(Swarm__V1__StackClaims *all, const struct view *v, const char *service,
+                     const Swarm__V1__StackClaim *c)
+{
+    Swarm__V1__StackClaim *own;
+
+    if (claims_find_at(all, service, c->target, c->source, CLAIM_STATE(LEFT)) != nullptr ||
+        claims_find_at(all, service, c->target, c->source, CLAIM_STATE(MOUNTED)) != nullptr ||
+        !source_is_known(v, c->source))
+        return;
+    own = pb_clone(c);
+    pb_set_string(&own->service, service);
+    own->state = CLAIM_STATE(LEFT);
+    own->is_released = false;
+    own->released_good = own->released_serial = own->released_version = 0;
+    pb_add(&all->n_claims, &all->claims, own);
+}
+
+/* True if the service of the stored claim @was is removed, or will be by the present deploy. */
+static bool departs(const struct merge *m, const Swarm__V1__StackClaim *was)
+{
+    return was->state != CLAIM_STATE(LEFT) &&
+           (m->has_target ? sw_strmap_get(&m->wanted, was->service) == nullptr
+                          : view_by_name(m->view, VIEW_SERVICE, was->service) == nullptr);
+}
+
+/* A service that takes over the data of one that departs has left what that has left, and what it does not take over. */
+static void pass_on_left(struct merge *m, const Swarm__V1__StackClaims *stored,
+                         const Swarm__V1__StackClaim *was)
+{
+    for (size_t i = 0; i < m->next->n_claims && m->next->claims[i]->state == CLAIM_STATE(MOUNTED);
+         i++) {
+        const Swarm__V1__StackClaim *c = m->next->claims[i];
+
+        if (strcmp(c->source, was->source) != 0 ||
+            claims_find(stored, c->service, c->source, CLAIM_STATE(MOUNTED)) != nullptr ||
+            claims_find(stored, c->service, c->source, CLAIM_STATE(ORPHANED)) != nullptr)
+            continue;
+        for (size_t k = 0; k < stored->n_claims; k++) {
+            if (strcmp(stored->claims[k]->service, was->service) == 0)
+                add_left(m->next, m->view, c->service, stored->claims[k]);
+        }
+    }
+}
+
 /* Return: the source that the place of @a would have without it, for sw_free(). */
 static char *replaced_source(const Swarm__V1__StackAlias *a)
 {
@@ -283,6 +328,10 @@ Swarm__V1__StackClaims *claims_now(const struct view *v, const char *stack, int6
 
     for (size_t i = 0; i < stored->n_claims; i++)
         merge_claim(&m, stored->claims[i]);
+    for (size_t i = 0; i < stored->n_claims; i++) {
+        if (departs(&m, stored->claims[i]))
+            pass_on_left(&m, stored, stored->claims[i]);
+    }
     for (size_t i = 0; i < stored->n_aliases; i++) {
         if (claims_need_alias(v, m.next, stored->aliases[i]))
             pb_add(&m.next->n_aliases, &m.next->aliases, pb_clone(stored->aliases[i]));
@@ -319,34 +368,75 @@ static bool has_taken(const Swarm__V1__StackClaims *all, const char *source)
     return claims_find(all, nullptr, source, CLAIM_STATE(MOUNTED)) != nullptr;
 }
 
-/* The services of @stack must not return unasked to what they had left under the stack's former name. */
-static void inherit_left(Swarm__V1__StackClaims *all, const char *stack,
+static bool has_declined(const Swarm__V1__StackClaims *all, const char *source)
+{
+    return claims_find(all, "", source, CLAIM_STATE(LEFT)) != nullptr;
+}
+
+/* True if @service has data at the path of @c. */
+static bool has_path(const Swarm__V1__StackClaims *all, const char *service,
+                     const Swarm__V1__StackClaim *c)
+{
+    for (size_t i = 0; i < all->n_claims && all->claims[i]->state == CLAIM_STATE(MOUNTED); i++) {
+        if (strcmp(all->claims[i]->service, service) == 0 &&
+            sw_container_path_equal(all->claims[i]->target, c->target))
+            return true;
+    }
+    return false;
+}
+
+/* Adds to @out the services of @stack that stand for @service of the stack @former: that with the same name, and
+ * those that have taken over its data. */
+static void list_heirs(const Swarm__V1__StackClaims *all, const char *stack,
+                       const Swarm__V1__StackClaims *removed, const char *former,
+                       const char *service, struct sw_strs *out)
+{
+    const char *part = claims_own_part(former, service);
+    SW_CLEANUP(sw_free_ptr)
+    char *same = part != nullptr ? sw_asprintf("%s%s", stack, part) : sw_strdup("");
+
+    sw_strs_insert(out, same);
+    for (size_t i = 0; i < all->n_claims && all->claims[i]->state == CLAIM_STATE(MOUNTED); i++) {
+        if (strcmp(all->claims[i]->service, same) == 0)
+            return;
+    }
+    for (size_t i = 0; i < all->n_claims && all->claims[i]->state == CLAIM_STATE(MOUNTED); i++) {
+        if (claims_find(removed, service, all->claims[i]->source, CLAIM_STATE(ORPHANED)) != nullptr)
+            sw_strs_insert(out, all->claims[i]->service);
+    }
+}
+
+/* The services of @stack must not return unasked to what they had left under the stack's former name, and what the user
+ * has declined then is not offered again. */
+static void inherit_left(const struct view *v, Swarm__V1__StackClaims *all, const char *stack,
                          const Swarm__V1__StackClaims *removed, const char *former)
 {
     for (size_t i = 0; i < removed->n_claims; i++) {
         const Swarm__V1__StackClaim *c = removed->claims[i];
-        const char *part = claims_own_part(former, c->service);
-        SW_CLEANUP(sw_free_ptr) char *service = nullptr;
-        Swarm__V1__StackClaim *own;
+        SW_CLEANUP(sw_strs_fini) struct sw_strs heirs = {};
 
         /* Only a name without the prefix of the former stack can be in the files of this one. */
-        if (c->state != CLAIM_STATE(LEFT) || part == nullptr ||
-            (claims_own_part(former, c->source) != nullptr && !has_taken(all, c->source)))
+        if (claims_own_part(former, c->source) != nullptr && !has_taken(all, c->source))
             continue;
-        service = sw_asprintf("%s%s", stack, part);
-        if (claims_find_at(all, service, c->target, c->source, CLAIM_STATE(LEFT)) != nullptr ||
-            claims_find_at(all, service, c->target, c->source, CLAIM_STATE(MOUNTED)) != nullptr)
-            continue;
-        own = pb_clone(c);
-        pb_set_string(&own->service, service);
-        pb_add(&all->n_claims, &all->claims, own);
+        list_heirs(all, stack, removed, former, c->service, &heirs);
+        for (size_t k = 0; k < heirs.n; k++) {
+            /* Docker's client may have yet to create the service that continues with it. */
+            if (c->state == CLAIM_STATE(LEFT) || has_taken(all, c->source) ||
+                has_path(all, heirs.v[k], c))
+                add_left(all, v, heirs.v[k], c);
+        }
     }
 }
 
-static bool takes_any(const Swarm__V1__StackClaims *all, const Swarm__V1__StackClaims *removed)
+/* True if the stack with @all runs, and has data of @removed or has declined some. */
+static bool follows(const Swarm__V1__StackClaims *all, const Swarm__V1__StackClaims *removed)
 {
+    if (all->n_claims == 0 || all->claims[0]->state != CLAIM_STATE(MOUNTED))
+        return false;
     for (size_t i = 0; i < removed->n_claims; i++) {
-        if (has_taken(all, removed->claims[i]->source))
+        const Swarm__V1__StackClaim *c = removed->claims[i];
+
+        if (has_taken(all, c->source) || (*c->service != '\0' && has_declined(all, c->source)))
             return true;
     }
     return false;
@@ -361,9 +451,9 @@ static void end_passed_claims(const struct view *v, const char *stack, Swarm__V1
         const Swarm__V1__StackClaims *other = claims_stored(v, r->name);
         SW_CLEANUP(pb_free_ptr) Swarm__V1__StackClaims *edit = nullptr;
 
-        if (other->removed_ns == 0 || strcmp(r->name, stack) == 0 || !takes_any(all, other))
+        if (other->removed_ns == 0 || strcmp(r->name, stack) == 0 || !follows(all, other))
             continue;
-        inherit_left(all, stack, other, r->name);
+        inherit_left(v, all, stack, other, r->name);
         edit = pb_clone(other);
         edit->n_claims = 0;
         for (size_t i = 0; i < other->n_claims; i++) {

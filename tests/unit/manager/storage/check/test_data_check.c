@@ -407,7 +407,47 @@ static void renamed_service_does_not_return_to_data_that_it_has_left(void **)
     apply(with("s_pg", "s_new"));
     expect(request(with("s_pg", "s_old")), "service s_pg would return to the older data");
     apply(with("s_dump", "s_old"));
-    assert_string_equal(request(with("s_pg", "s_old")), "");
+    expect(request(with("s_pg", "s_old")), "service s_pg would return to the older data");
+    apply(with("s_web", "s_files"));
+    assert_string_equal(request(with("s_web", "s_old")), "");
+}
+
+static void rename_together_with_a_return_is_refused(void **)
+{
+    apply(with("s_db", "s_old"));
+    apply(with("s_db", "s_new"));
+    apply(with("s_dump", "s_old"));
+    assert_string_equal(replacing("s_db", with("s_pg", "s_new")), "");
+    assert_string_equal(
+        replacing("s_db", with("s_pg", "s_old")),
+        "service s_pg would return to the older data in volume s_old at /data, while the data of "
+        "service s_db is in volume s_new on n0\n"
+        "  To continue with the data, run: swarm stack claim s s_new s_pg:s_old:/data\n"
+        "  To start empty except for that older data, run: swarm stack release s s_db:s_new\n");
+    obey("To continue");
+    assert_string_equal(replacing("s_db", with("s_pg", "s_old")), "");
+}
+
+static void rename_together_with_a_moved_mount_is_refused(void **)
+{
+    apply(with("s_db", "s_data"));
+    expect(replacing("s_db", at(with("s_pg", "s_data"), "/moved")),
+           "service s_pg would start without its data at /data, while the data of service s_db");
+    obey("To start empty");
+    assert_string_equal(replacing("s_db", at(with("s_pg", "s_data"), "/moved")), "");
+}
+
+static void new_service_may_mount_shared_data_at_another_path(void **)
+{
+    apply(with("s_app", "s_static"));
+    apply(with("s_nginx", "s_static"));
+    assert_string_equal(refusals(
+                            (struct data_deploy){
+                                .dropped = "s_nginx", .prunes = true, .scope = DATA_DEPLOY_WHOLE },
+                            (Swarm__V1__Service *[]){ with("s_app", "s_static"),
+                                                      at(with("s_caddy", "s_static"), "/srv") },
+                            2),
+                        "");
 }
 
 static void return_to_data_that_was_left_is_refused(void **)
@@ -855,6 +895,82 @@ static void renamed_stack_does_not_return_to_data_that_it_has_left(void **)
     assert_null(
         claims_find(claims_stored(m.view, "old"), nullptr, "second", CLAIM_STATE(ORPHANED)));
     expect(request(with("new_db", "first")), "would return to the older data");
+}
+
+static void first_deploy_of_a_renamed_stack_does_not_return_either(void **)
+{
+    apply(with("old_db", "first"));
+    apply(with("old_db", "second"));
+    remove_service("old", "old_db");
+    expect(deploy_from(DATA_PROJECT_SAME, with("new_db", "first")),
+           "would return to the older data");
+    expect(deploy_from(DATA_PROJECT_SAME, with("new_pg", "first")),
+           "would return to the older data");
+    obey("To start empty");
+    assert_string_equal(deploy_from(DATA_PROJECT_SAME, with("new_pg", "first")), "");
+}
+
+static void declined_data_is_not_offered_at_the_next_rename(void **)
+{
+    apply(with("old_db", "old_data"));
+    remove_service("old", "old_db");
+    expect(deploy_from(DATA_PROJECT_SAME, with("mid_db", "mid_data")), "the removed stack old");
+    obey("To start empty");
+    apply(with("mid_db", "mid_data"));
+    pass(1);
+    remove_service("mid", "mid_db");
+    expect(deploy_from(DATA_PROJECT_SAME, with("new_db", "new_data")), "the removed stack mid");
+    assert_null(strstr(answered, "old"));
+    obey("To continue");
+    assert_string_equal(deploy_from(DATA_PROJECT_SAME, also(with("new_db", "new_data"), "new_log")),
+                        "");
+    apply(with("new_db", "new_data"));
+    pass(1);
+    remove_service("new", "new_db");
+    expect(deploy_from(DATA_PROJECT_SAME, with("last_db", "last_data")), "the removed stack new");
+    assert_null(strstr(answered, "old"));
+    /* Whoever leaves that too may have meant the first one. */
+    obey("To start empty");
+    expect(deploy_from(DATA_PROJECT_SAME, with("last_db", "last_data")), "the removed stack old");
+}
+
+static void new_volume_above_other_existing_data_offers_no_claim(void **)
+{
+    apply(at(with("s_db", "s_data"), "/data/17"));
+    import(n[0], "s_filled");
+    expect(with_image("", imaged(at(with("s_db", "s_filled"), "/data/17"), "db:18"), "/data"),
+           "To continue with the data, keep the former mount\n");
+}
+
+static void staging_does_not_get_what_production_has_left(void **)
+{
+    apply(declaring(with("live_db", "first")));
+    apply(declaring(with("live_db", "second")));
+    assert_string_equal(deploy_from(DATA_PROJECT_UNKNOWN, declaring(with("test_db", "first"))), "");
+    assert_string_equal(deploy_from(DATA_PROJECT_SAME, with("test_db", "first")),
+                        ""); /* external */
+    assert_string_equal(
+        deploy_from(DATA_PROJECT_SAME, declaring(with("test_db", "first"))),
+        "service test_db would write to volume first at /data, which has earlier data of stack "
+        "live\n"
+        "  To continue with the data, run: swarm stack claim test first test_db:first:/data\n"
+        "  To start empty, run: swarm stack claim test first-2 first\n");
+    obey("To continue");
+    assert_string_equal(deploy_from(DATA_PROJECT_SAME, declaring(with("test_db", "first"))), "");
+}
+
+static void continuing_leaves_older_data_to_the_service_that_returns_to_it(void **)
+{
+    apply(with("s_files", "s_old"));
+    apply(with("s_db", "s_data"));
+    remove_service("s", "s_files");
+    expect(request(with("s_other", "s_other")), "To start empty");
+    obey("To start empty");
+    expect(deploy_both(with("s_db", "s_old"), with("s_files", "s_old")),
+           "s_db would return to the older");
+    obey("To continue");
+    assert_string_equal(source_for(with("s_db", "s_old")), "s_data");
+    assert_string_equal(source_for(with("s_files", "s_old")), "s_old");
 }
 
 static void declined_data_counts_as_left(void **)
@@ -1719,6 +1835,14 @@ int main(void)
         T(renamed_stack_is_asked_about_a_mount_that_only_an_alias_gave),
         T(renamed_stack_does_not_return_to_data_that_it_has_left),
         T(declined_data_counts_as_left),
+        T(staging_does_not_get_what_production_has_left),
+        T(continuing_leaves_older_data_to_the_service_that_returns_to_it),
+        T(rename_together_with_a_return_is_refused),
+        T(rename_together_with_a_moved_mount_is_refused),
+        T(new_service_may_mount_shared_data_at_another_path),
+        T(first_deploy_of_a_renamed_stack_does_not_return_either),
+        T(declined_data_is_not_offered_at_the_next_rename),
+        T(new_volume_above_other_existing_data_offers_no_claim),
         T(unused_release_ends_with_the_next_deploy_that_works),
         T(switch_to_other_data_and_removal_with_the_data_are_accepted),
         T(lost_or_moved_mount_is_refused_and_can_be_kept),
