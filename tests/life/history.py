@@ -132,6 +132,8 @@ class User:
             status, output = self.run(command)
             found = refusals.read(output)
             downgrade = re.findall(r"run: (swarm rollback .*--downgrade.*)", output)
+            if status == 0 or "was not taken back" in output:
+                promises.note_command(stack, command, output)
             if status == 0:
                 self.accept(stack, project)
                 return True

@@ -83,6 +83,9 @@ class Stack:
     deployed_as: str = ""           # the name that it had then
     is_running: bool = False
     has_decisions: bool = False     # the user has obeyed a refusal since the last deploy
+    has_continued: bool = False     # the user has ever pasted a "stack claim"
+    has_kept_bind: bool = False     # a deploy has ever said that a service keeps a bind mount
+    differs: bool = False           # it may have other mounts than its files mean; see note_command()
     revisions: dict[int, Project] = field(default_factory=dict)
     databases: dict[Key, Database] = field(default_factory=dict)
     left: dict[Key, set[str]] = field(default_factory=dict)  # the data that each has had before
@@ -151,7 +154,18 @@ def note_decision(stack: Stack, project: Project, refusal: Refusal, continues: b
         for db in stack.databases.values():
             db.may_start_empty |= db.source in (refusal.to_start_empty or "").split()
     if continues:
+        stack.has_continued |= "stack claim" in (refusal.to_continue or "")
         stack.named |= set(re.findall(r"_([a-z0-9]+):", refusal.to_continue or ""))
+
+
+def note_command(stack: Stack, command: str, output: str) -> None:
+    """A deploy or a rollback was applied. A revision has the sources that the decisions of its time gave it, and a deploy
+    says when a relative mount keeps an earlier bind mount. The same files may then mean other data."""
+    if "swarm rollback" in command:
+        stack.differs = stack.has_continued or stack.has_kept_bind
+    else:
+        stack.differs = "keeps the bind mount" in output
+        stack.has_kept_bind |= stack.differs
 
 
 def has_rows(now: Database, before: Database) -> bool:
@@ -169,7 +183,8 @@ def is_of_another_service(stack: Stack, key: Key, now: Database) -> bool:
 def forget_left(stack: Stack, seen: dict[Key, Database]) -> None:
     """Nothing connects a service that is renamed without any of its data with what it had left."""
     for id in {key.service for key in seen}:
-        before, now = ([db for key, db in databases.items() if key.service == id] for databases in (stack.databases, seen))
+        before = [db for key, db in stack.databases.items() if key.service == id]
+        now = [db for key, db in seen.items() if key.service == id]
         if any(db.layout.service.name != now[0].layout.service.name for db in before) and not (
                 {db.source for db in before if db.rows and not db.was_absent} & {db.source for db in now}):
             stack.forgotten |= {key: set(rows) for key, rows in stack.left.items() if key.service == id}
@@ -182,9 +197,14 @@ def may_differ(stack: Stack, key: Key, before: Database, now: Database, seen: di
         return True
     # A service that was removed comes back with other mounts, so it has not stayed.
     if before.was_absent:
-        return before.layout.above(key.path) != now.layout.above(key.path)
+        return before.layout.above(key.path) != now.layout.above(key.path) or (
+            now.mount_point is None and before.layout.own_place("") != now.layout.own_place(""))
     if now.rows and now.rows[0] in stack.left.get(key, ()):
-        return now.rows[0] in stack.forgotten.get(key, ()) and is_of_another_service(stack, key, now)
+        if now.rows[0] not in stack.forgotten.get(key, ()):
+            return False
+        return is_of_another_service(stack, key, now) or (
+            before.layout.service.name != now.layout.service.name and
+            any(other.source == before.source for other in seen.values()))
     # The file switches it to other existing data.
     place = now.layout.place_at(now.mount_point) if now.mount_point else None
     if place is not None and place != before.layout.place_at(before.mount_point) and not before.must_continue:
@@ -282,7 +302,7 @@ def changes_database(key: Key, before: Database, old: Layout, new: Layout) -> bo
 
 def touches_data(stack: Stack, project: Project, others: list[Stack], has_removed_data: bool) -> bool:
     """True if a deploy of project may be refused. has_removed_data: a removed stack of the project has left data."""
-    if stack.has_decisions or any(stack.places(project) & other.mounted for other in others):
+    if stack.has_decisions or stack.differs or any(stack.places(project) & other.mounted for other in others):
         return True
     if stack.project is None or stack.deployed_as != stack.name:
         return has_removed_data

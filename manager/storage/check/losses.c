@@ -14,6 +14,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/slot_mount.h"
 #include "manager/view/stack/stack.h"
+#include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/project.h"
@@ -304,6 +305,31 @@ static void check_new_volumes(struct losses *all, struct loss l)
     }
 }
 
+/* The path of a VOLUME that an earlier image had is remembered, but nothing is mounted there unless it was written. */
+static bool is_unmounted(const struct losses *all, const Swarm__V1__StackClaim *c)
+{
+    const struct view_service *s = view_service_by_name(all->k->view, c->service);
+    bool has_report = false;
+
+    if (s == nullptr || source_mount_at(s->s->spec, c->target) != nullptr ||
+        claim_data(all->k->view, c, 0).node != 0)
+        return false;
+    sw_list_each(l, &s->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const Swarm__V1__TaskData *data = t->status != nullptr ? t->status->data : nullptr;
+
+        if (!task_is_live(t) || status_state(t) != SWARM__V1__TASK_STATE__TASK_RUNNING)
+            continue;
+        has_report = true;
+        for (size_t i = 0; data != nullptr && i < data->n_image_volumes; i++) {
+            if (sw_container_path_equal(data->image_volumes[i], c->target))
+                return false;
+        }
+    }
+    return has_report;
+}
+
 /* Return: the present claim of @service whose mount has the files at @path; or NULL. */
 static const Swarm__V1__StackClaim *claim_above(const struct losses *all, const char *service,
                                                 const char *path)
@@ -315,7 +341,8 @@ static const Swarm__V1__StackClaim *claim_above(const struct losses *all, const 
 
         if (c->state != CLAIM_STATE(LEFT) && strcmp(c->service, service) == 0 &&
             sw_container_path_contains(c->target, path) &&
-            (found == nullptr || sw_container_path_contains(found->target, c->target)))
+            (found == nullptr || sw_container_path_contains(found->target, c->target)) &&
+            !is_unmounted(all, c))
             found = c;
     }
     return found;
@@ -367,6 +394,14 @@ static void check_places_inside(struct losses *all, struct loss l)
         is_done = check_place_inside(all, l, c->mounts[i]->target);
     for (size_t i = 0; !is_done && i < s->facts->image_volumes.n; i++)
         is_done = check_place_inside(all, l, s->facts->image_volumes.v[i]);
+    /* A service that returns under a former name gets the slot volumes that it had written then. */
+    for (size_t i = 0; !is_done && s->stored == nullptr && i < all->next->n_claims; i++) {
+        const Swarm__V1__StackClaim *place = all->next->claims[i];
+
+        if (strcmp(place->service, s->spec->annotations->name) == 0 && place->mount == nullptr &&
+            claim_data(all->k->view, place, 0).node != 0)
+            is_done = check_place_inside(all, l, place->target);
+    }
 }
 
 void losses_check_claim(struct losses *all, const struct check_service *s,

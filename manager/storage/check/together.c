@@ -600,6 +600,32 @@ static char *describe_constraints(const struct group *g)
     return sw_strdup(sw_buf_str(&text));
 }
 
+/* A move takes all the data that the services have now. Return: a written folder that prevents that of @away, although the
+ * deploy drops it; for sw_free(). NULL if there is none. */
+static char *folder_beside(const struct group *g, const struct link *away)
+{
+    const struct view *v = g->k->view;
+
+    for (size_t i = 0; i < away->home->n_users; i++) {
+        const Swarm__V1__VolumeUser *user = away->home->users[i];
+        const struct view_service *s = view_service_by_name(v, user->service);
+        SW_CLEANUP(local_volumes_fini) struct local_volumes has = {};
+
+        if (s == nullptr || user->n_slots == 0)
+            continue;
+        local_data_of_slot(v, s->s->spec, s->o->id, user->slots[0], &has);
+        for (size_t k = 0; local_volumes_has(&has, away->name) && k < has.n; k++) {
+            const Swarm__V1__VolumeCopy *home =
+                volume_copy_of(volume_record(v, has.names[k]),
+                               (struct volume_slot){ user->service, user->slots[0] });
+
+            if (folder_is_name(has.names[k]) && home != nullptr && home->has_data)
+                return sw_strdup(has.names[k]);
+        }
+    }
+    return nullptr;
+}
+
 /* @away is a tied home that is not on @node. */
 static char *describe_move(const struct group *g, const struct link *away,
                            const struct view_node *node)
@@ -612,6 +638,7 @@ static char *describe_move(const struct group *g, const struct link *away,
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     const struct link *here = g->links;
     const char *name = check_is_plain(away->name) ? away->name : "/PATH";
+    SW_CLEANUP(sw_free_ptr) char *folder = folder_beside(g, away);
 
     while (here < g->links + g->n_links && !(here->is_tied && here->home->node == node->o->key))
         here++;
@@ -628,6 +655,12 @@ static char *describe_move(const struct group *g, const struct link *away,
                       "\n  To continue with the data, stop service %s, copy the folder to %s, and "
                       "run: swarm volume use %s/%s",
                       name_of(&g->members.v[away->first]), to, to, name);
+    else if (folder != nullptr)
+        sw_buf_printf(
+            &text,
+            "\n  To continue with the data, first deploy only the removal of the folder %s, "
+            "and run: swarm volume move %s/%s %s",
+            folder, from, away->name, to);
     else
         sw_buf_printf(&text, "\n  To continue with the data, run: swarm volume move %s/%s %s", from,
                       away->name, to);

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  * without_data.c - a home without data is kept if possible, and given up only when its tasks have ended. */
+#include <string.h>
+
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/rules/service/project_labels.h"
+#include "manager/view/each.h"
 #include "manager/view/node/argument.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
@@ -11,6 +14,7 @@
 #include "manager/volume/folder.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/place/parts.h"
+#include "manager/volume/policy.h"
 #include "manager/volume/project.h"
 
 /* True if tasks may still write to @copy (may be NULL), which has no data so far. */
@@ -99,33 +103,55 @@ static bool join_group(const struct placement *p, bool tied)
     return false;
 }
 
-/* Return: a node on which the replica @slot has data; or 0. */
-static uint64_t data_node_of(const struct placement *p, uint64_t slot)
+/* Return: a node on which a replica of @s that mounts the volume @name has other data; or 0. */
+static uint64_t data_node_of(const struct placement *p, const struct view_service *s,
+                             const char *name)
 {
-    SW_CLEANUP(local_volumes_fini) struct local_volumes its = {};
+    constexpr uint64_t SLOTS_MAX = 64;
+    const Swarm__V1__ServiceSpec *spec = s->s->spec;
 
-    local_data_of_slot(p->view, p->spec, p->q->task->service->o->id, slot, &its);
-    for (size_t i = 0; i < its.n; i++) {
-        const Swarm__V1__VolumeCopy *home =
-            volume_copy_of(volume_batch_get(&p->records, its.names[i]),
-                           (struct volume_slot){ p->slot.service, slot });
+    if (!mode_is_replicated(spec) || !volume_policy_follows(spec) || volume_policy_spreads(spec))
+        return 0;
+    for (uint64_t slot = 1; slot <= SW_MIN(mode_replicas(spec), SLOTS_MAX); slot++) {
+        SW_CLEANUP(local_volumes_fini) struct local_volumes its = {};
 
-        if (home != nullptr && home->has_data)
-            return home->node;
+        local_data_of_slot(p->view, spec, s->o->id, slot, &its);
+        if (its.n < 2 || !local_volumes_has(&its, name))
+            return 0;
+        for (size_t i = 0; i < its.n; i++) {
+            const Swarm__V1__VolumeCopy *home =
+                volume_copy_of(volume_batch_get(&p->records, its.names[i]),
+                               (struct volume_slot){ s->o->name, slot });
+
+            if (home != nullptr && home->has_data)
+                return home->node;
+        }
     }
     return 0;
 }
 
-/* The replicas are to share the new volume of @n, so it belongs where one of them has data already. */
-static bool join_replicas(const struct placement *p, const struct volume_need *n)
+static bool has_source(const struct view_service *s, const char *name)
 {
-    constexpr uint64_t SLOTS_MAX = 64;
+    const Swarm__V1__ContainerSpec *c = s->s->spec->task->container;
 
+    for (size_t i = 0; c != nullptr && i < c->n_mounts; i++) {
+        if (strcmp(c->mounts[i]->source, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Tasks are to share the new volume of @n, so it belongs where one of them has data already. It reads all services. */
+static bool join_sharers(const struct placement *p, const struct volume_need *n)
+{
     if (n->home != nullptr || p->key != 0 || (n->flags & LOCAL_OF_SLOT) ||
-        !(n->flags & LOCAL_WRITABLE) || !mode_is_replicated(p->spec))
+        !(n->flags & LOCAL_WRITABLE))
         return false;
-    for (uint64_t slot = 1; slot <= SW_MIN(mode_replicas(p->spec), SLOTS_MAX); slot++) {
-        const uint64_t node = slot != p->slot.number ? data_node_of(p, slot) : 0;
+    view_each_service(s, p->view)
+    {
+        const bool shares =
+            s == p->q->task->service || (!folder_is_name(n->name) && has_source(s, n->name));
+        const uint64_t node = shares ? data_node_of(p, s, n->name) : 0;
 
         if (node != 0)
             return stay(p, n, node);
@@ -153,7 +179,7 @@ void place_choose_without_data(const struct placement *p)
     }
     each_need(n, a)
     {
-        if (a->verdict == VOLUME_ANYWHERE && join_replicas(p, n))
+        if (a->verdict == VOLUME_ANYWHERE && join_sharers(p, n))
             return;
     }
     if (join_group(p, false))

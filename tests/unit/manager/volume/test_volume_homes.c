@@ -933,6 +933,18 @@ static void new_shared_volume_is_created_where_a_replica_has_data(void **)
     assert_int_equal(runs_on(db, 2), 0);
 }
 
+static void new_shared_volume_is_created_where_another_service_has_data(void **)
+{
+    const uint64_t db = deploy_db(SOURCELESS, nullptr);
+    uint64_t web;
+
+    crowd(0);
+    web = model_create(&m, VIEW_SERVICE, with(build_service("web", 1), NAMED, "wal"));
+    update(with(model_edit(&m, db), NAMED, "wal"));
+    assert_runs(db, 1, 0, "rows");
+    assert_int_equal(runs_on(web, 1), 0);
+}
+
 static void empty_home_stays_until_a_service_uses_it(void **)
 {
     uint64_t next;
@@ -1266,6 +1278,7 @@ int main(void)
         M(label_or_another_writer_makes_logs_data),
         M(slot_volume_that_is_listed_only_between_two_steps_delays_no_task),
         M(new_shared_volume_is_created_where_a_replica_has_data),
+        M(new_shared_volume_is_created_where_another_service_has_data),
         M(empty_home_stays_until_a_service_uses_it),
         M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),

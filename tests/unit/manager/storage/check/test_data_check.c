@@ -973,6 +973,19 @@ static void continuing_leaves_older_data_to_the_service_that_returns_to_it(void 
     assert_string_equal(source_for(with("s_files", "s_old")), "s_old");
 }
 
+static void move_is_not_advised_while_the_service_has_a_written_folder(void **)
+{
+    const uint64_t db = apply(on_n0(also(with("s_db", "/srv/db"), "s_log")));
+    Swarm__V1__Service *next = with("s_db", "s_log");
+
+    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA });
+    run();
+    apply(on_n2(with("s_web", "s_files")));
+    expect(deploy_both(also(next, "s_files"), on_n2(with("s_web", "s_files"))),
+           "first deploy only the removal of the folder /srv/db, and run: swarm volume move "
+           "n0/s_log n2");
+}
+
 static void declined_data_counts_as_left(void **)
 {
     apply(with("old_db", "first"));
@@ -1835,6 +1848,7 @@ int main(void)
         T(renamed_stack_is_asked_about_a_mount_that_only_an_alias_gave),
         T(renamed_stack_does_not_return_to_data_that_it_has_left),
         T(declined_data_counts_as_left),
+        T(move_is_not_advised_while_the_service_has_a_written_folder),
         T(staging_does_not_get_what_production_has_left),
         T(continuing_leaves_older_data_to_the_service_that_returns_to_it),
         T(rename_together_with_a_return_is_refused),
