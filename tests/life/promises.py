@@ -159,8 +159,8 @@ def note_decision(stack: Stack, project: Project, refusal: Refusal, continues: b
 
 
 def note_command(stack: Stack, command: str, output: str) -> None:
-    """A deploy or a rollback was applied. A revision has the sources that the decisions of its time gave it, and a deploy
-    says when a relative mount keeps an earlier bind mount. The same files may then mean other data."""
+    """A deploy or a rollback was applied. A revision has the sources that the decisions of its time gave it, and
+    a deploy says when a relative mount keeps an earlier bind mount. The same files may then mean other data."""
     if "swarm rollback" in command:
         stack.differs = stack.has_continued or stack.has_kept_bind
     else:
@@ -306,6 +306,8 @@ def touches_data(stack: Stack, project: Project, others: list[Stack], has_remove
         return True
     if stack.project is None or stack.deployed_as != stack.name:
         return has_removed_data
+    if has_removed_data and not stack.is_running and not stack.data:  # nothing of it is left, so it is a new stack
+        return True
     old, new = stack.layouts(stack.project), stack.layouts(project)
     # A decision for one service stays with its name, so the same file can mean other data after a rename.
     if any(old[id].service.name != new[id].service.name and stack.named & {old[id].service.name, new[id].service.name}

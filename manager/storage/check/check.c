@@ -156,13 +156,23 @@ complete(struct completed *out, const Swarm__V1__ServiceSpec *given, const struc
     return &out->spec;
 }
 
+/* An image that is not known, as in a rollback, may have the VOLUMEs of the service's earlier ones. */
+static bool may_have_image_volume(const struct view *v, const struct check_service *s)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs earlier = {};
+
+    if (!s->facts->knows_image)
+        local_volume_slot_paths(v, s->spec, &earlier);
+    return s->facts->image_volumes.n + earlier.n > 0;
+}
+
 /* False for most updates, which then do not read the other services. */
 static bool needs_examination(const struct data_deploy *d, const struct check_service *s)
 {
     const Swarm__V1__ServiceSpec *was = s->stored != NULL ? s->stored->s->spec : NULL;
     const Swarm__V1__ContainerSpec *c = s->spec->task->container;
 
-    if (was == NULL || (s->facts->image_volumes.n > 0 && !check_has_same_image(s->spec, was)))
+    if (was == NULL || (!check_has_same_image(s->spec, was) && may_have_image_volume(d->view, s)))
         return true;
     if (c->n_mounts != was->task->container->n_mounts ||
         volume_policy_follows(s->spec) != volume_policy_follows(was))

@@ -394,12 +394,14 @@ static void check_places_inside(struct losses *all, struct loss l)
         is_done = check_place_inside(all, l, c->mounts[i]->target);
     for (size_t i = 0; !is_done && i < s->facts->image_volumes.n; i++)
         is_done = check_place_inside(all, l, s->facts->image_volumes.v[i]);
-    /* A service that returns under a former name gets the slot volumes that it had written then. */
-    for (size_t i = 0; !is_done && s->stored == nullptr && i < all->next->n_claims; i++) {
+    /* The VOLUMEs of earlier images. A service that returns under a former name gets those that it had written then, and an
+     * image that is not known, as in a rollback, may have any of them. */
+    for (size_t i = 0; !is_done && i < all->next->n_claims; i++) {
         const Swarm__V1__StackClaim *place = all->next->claims[i];
 
-        if (strcmp(place->service, s->spec->annotations->name) == 0 && place->mount == nullptr &&
-            claim_data(all->k->view, place, 0).node != 0)
+        if (place->mount == nullptr && strcmp(place->service, s->spec->annotations->name) == 0 &&
+            (s->stored != nullptr ? !s->facts->knows_image
+                                  : claim_data(all->k->view, place, 0).node != 0))
             is_done = check_place_inside(all, l, place->target);
     }
 }

@@ -986,6 +986,40 @@ static void move_is_not_advised_while_the_service_has_a_written_folder(void **)
            "n0/s_log n2");
 }
 
+/* As if an earlier image of s_db had had the VOLUME @path. */
+static void remember_image_volume(const char *path)
+{
+    Swarm__V1__Volume *record = pb_new(&swarm__v1__volume__descriptor);
+    char object[VOLUME_OBJECT_NAME_BYTES];
+
+    volume_object_name("@s_db", object);
+    record->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    pb_set_string(&record->annotations->name, object);
+    pb_set_string(&record->name, "@s_db");
+    pb_add(&record->n_image_volumes, &record->image_volumes, sw_strdup(path));
+    (void)model_create(&m, VIEW_VOLUME, record);
+}
+
+static void unwritten_volume_of_an_earlier_image_hides_data_too(void **)
+{
+    apply(with("s_db", "s_data"));
+    remember_image_volume("/data/17");
+    expect(with_image("", imaged(with("s_db", "s_data"), "db:17"), "/data/17"), "which hides");
+    expect(roll_back(imaged(with("s_db", "s_data"), "db:17")), "which hides");
+    assert_string_equal(with_image("", imaged(with("s_db", "s_data"), "db:19"), nullptr), "");
+}
+
+static void former_name_does_not_bring_back_its_slot_volume_unasked(void **)
+{
+    static const char slots[] = "s_db.data--17.{{.Task.Slot}}";
+
+    apply(at(with("s_db", slots), "/data/17"));
+    remove_service("s", "s_db");
+    apply(with("s_pg", slots));
+    remember_image_volume("/data/17");
+    expect(replacing("s_pg", with("s_db", slots)), "at /data/17, which hides");
+}
+
 static void declined_data_counts_as_left(void **)
 {
     apply(with("old_db", "first"));
@@ -1848,6 +1882,8 @@ int main(void)
         T(renamed_stack_is_asked_about_a_mount_that_only_an_alias_gave),
         T(renamed_stack_does_not_return_to_data_that_it_has_left),
         T(declined_data_counts_as_left),
+        T(unwritten_volume_of_an_earlier_image_hides_data_too),
+        T(former_name_does_not_bring_back_its_slot_volume_unasked),
         T(move_is_not_advised_while_the_service_has_a_written_folder),
         T(staging_does_not_get_what_production_has_left),
         T(continuing_leaves_older_data_to_the_service_that_returns_to_it),
