@@ -29,10 +29,13 @@ static bool is_active(const struct placement *p, const struct volume_need *n,
     return place_has_task(p, copy->node, n->name, copy->leaving ? TASKS_WRITING : TASKS_ALL);
 }
 
-static bool was_rejected_on(const struct placement *p, uint64_t node)
+/* A rejection from before the home of @n began does not count, as when "volume use --empty" replaces a missing volume. */
+static bool was_rejected_on(const struct placement *p, const struct volume_need *n, uint64_t node)
 {
     return p->old != NULL && p->old->t->node == node &&
-           status_state(p->old->t) == SWARM__V1__TASK_STATE__TASK_REJECTED;
+           status_state(p->old->t) == SWARM__V1__TASK_STATE__TASK_REJECTED &&
+           (n->home == nullptr || n->home->node != node ||
+            p->old->t->status->applied_ns >= n->home->since_ns);
 }
 
 /* Return: the node to which rebalancing or a planned reboot moves the slot, or 0. */
@@ -55,7 +58,7 @@ static bool stay(const struct placement *p, const struct volume_need *n, uint64_
         return false;
     w.hostname = node_argument(p->view, there);
     if (fit.refusal == NULL && (wanted_node(p) == 0 || wanted_node(p) == node) &&
-        !was_rejected_on(p, node))
+        !was_rejected_on(p, n, node))
         return place_wait_for(p->answer, VOLUME_GO, node, w);
     /* A full node is no reason to stop other tasks, nor is an error that they may not have. */
     if (!place_has_task(p, node, n->name, TASKS_OF_OTHER_SLOTS) || fit.is_displaced)

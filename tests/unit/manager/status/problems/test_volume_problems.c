@@ -171,6 +171,24 @@ static void empty_start_beside_available_data_is_no_problem_but_a_later_failover
     expect_part(problem("volume"), "without the data on n0");
 }
 
+static void empty_start_is_on_the_chosen_node_even_if_that_has_rejected_the_task(void **)
+{
+    const uint64_t db = deploy_db(NAMED, NULL);
+
+    crowd(0);
+    machines[0].rejects_tasks = true;
+    end_task(db, 1, SWARM__V1__TASK_STATE__TASK_FAILED);
+    elapse(6);
+    delete_volume(0, "data", false);
+    elapse(60);
+    machines[0].rejects_tasks = false;
+    assert_waits(db, 1, SW_REASON_VOLUME_MISSING, 0, "swarm volume use --empty");
+    assert_int_equal(use_copy(0, "data", NULL, true), 0);
+    elapse(60);
+    assert_runs(db, 1, 0, "");
+    assert_string_equal(problem("volume"), "");
+}
+
 static void lost_copy_is_a_problem_while_the_service_follows_the_volume(void **state)
 {
     const uint64_t db = deploy_db(NAMED, "10m");
@@ -407,6 +425,7 @@ int main(void)
         W(copy_without_data_cannot_be_kept_yet),
         ALL_KINDS(chosen_empty_start_is_a_problem_only_when_the_data_returns),
         ALL_KINDS(empty_start_beside_available_data_is_no_problem_but_a_later_failover_is),
+        W(empty_start_is_on_the_chosen_node_even_if_that_has_rejected_the_task),
         W(lost_copy_is_a_problem_while_the_service_follows_the_volume),
         W(copy_that_holds_the_volume_is_a_problem_even_without_a_task),
         LATE_KINDS(late_write_is_a_problem_that_the_label_ends),
