@@ -108,20 +108,29 @@ static void find_places(struct pairing *p)
 {
     const struct losses *all = p->all;
     SW_CLEANUP(sw_map_fini) struct sw_map seen = {};
+    /* The sources of services that stay. An empty one is an empty place only for a new service. */
+    SW_CLEANUP(sw_map_fini) struct sw_map kept = {};
 
     for (size_t i = 0; i < all->now->n_claims; i++) {
-        if (all->now->claims[i]->state != CLAIM_STATE(LEFT))
-            sw_strmap_set(&seen, all->now->claims[i]->source, p);
+        const Swarm__V1__StackClaim *c = all->now->claims[i];
+        const bool stays = c->state == CLAIM_STATE(MOUNTED) &&
+                           sw_strmap_get(&all->services, c->service) != nullptr;
+
+        if (c->state != CLAIM_STATE(LEFT))
+            sw_strmap_set(stays ? &kept : &seen, c->source, p);
     }
     for (size_t i = 0; i < all->next->n_claims; i++) {
         const Swarm__V1__StackClaim *c = all->next->claims[i];
         const struct check_service *s = sw_strmap_get(&all->services, c->service);
-        bool is_older;
+        bool is_kept, is_older;
 
         if (!s->is_examined || sw_strmap_get(&seen, c->source) != nullptr)
             continue;
+        is_kept = sw_strmap_get(&kept, c->source) != nullptr;
+        if (is_kept && s->stored != nullptr)
+            continue;
         sw_strmap_set(&seen, c->source, p);
-        is_older = was_left(p, all->now, c->source);
+        is_older = !is_kept && was_left(p, all->now, c->source);
         if (is_refused(all, c) ||
             (!is_older && losses_has_files(all, c, check_first_slot(s->spec))))
             continue;

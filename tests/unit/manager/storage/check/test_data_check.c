@@ -1020,6 +1020,18 @@ static void former_name_does_not_bring_back_its_slot_volume_unasked(void **)
     expect(replacing("s_pg", with("s_db", slots)), "at /data/17, which hides");
 }
 
+static void empty_volume_of_another_service_is_an_empty_place_for_a_new_one(void **)
+{
+    const struct data_deploy d = { .dropped = "s_db", .prunes = true, .scope = DATA_DEPLOY_WHOLE };
+
+    apply(with("s_db", "s_data"));
+    set_content(task(apply(with("s_web", "s_files")), 1)->node, "s_files", MOUNT_CONTENT(EMPTY));
+    assert_string_equal(replacing("s_db", with("s_web", "s_files")), "");
+    expect(
+        refusals(d, (Swarm__V1__Service *[]){ without_mount("s_web"), with("s_pg", "s_files") }, 2),
+        "service s_pg would start with the new, empty volume s_files");
+}
+
 static void declined_data_counts_as_left(void **)
 {
     apply(with("old_db", "first"));
@@ -1882,6 +1894,7 @@ int main(void)
         T(renamed_stack_is_asked_about_a_mount_that_only_an_alias_gave),
         T(renamed_stack_does_not_return_to_data_that_it_has_left),
         T(declined_data_counts_as_left),
+        T(empty_volume_of_another_service_is_an_empty_place_for_a_new_one),
         T(unwritten_volume_of_an_earlier_image_hides_data_too),
         T(former_name_does_not_bring_back_its_slot_volume_unasked),
         T(move_is_not_advised_while_the_service_has_a_written_folder),
