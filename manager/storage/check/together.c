@@ -13,6 +13,7 @@
 #include "common/rules/label.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
+#include "manager/storage/move/forecast.h"
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
@@ -639,6 +640,7 @@ static char *describe_move(const struct group *g, const struct link *away,
     const struct link *here = g->links;
     const char *name = check_is_plain(away->name) ? away->name : "/PATH";
     SW_CLEANUP(sw_free_ptr) char *folder = folder_beside(g, away);
+    struct sw_err why;
 
     while (here < g->links + g->n_links && !(here->is_tied && here->home->node == node->o->key))
         here++;
@@ -661,6 +663,11 @@ static char *describe_move(const struct group *g, const struct link *away,
             "\n  To continue with the data, first deploy only the removal of the folder %s, "
             "and run: swarm volume move %s/%s %s",
             folder, from, away->name, to);
+    else if (volume_move_has_conflict(v, view_node(v, away->home->node), away->name, node, &why))
+        sw_buf_printf(&text,
+                      "\n  To continue with the data, first remove what is in the way (%s), and "
+                      "run: swarm volume move %s/%s %s",
+                      why.msg, from, away->name, to);
     else
         sw_buf_printf(&text, "\n  To continue with the data, run: swarm volume move %s/%s %s", from,
                       away->name, to);

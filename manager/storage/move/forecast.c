@@ -163,3 +163,15 @@ bool drain_is_blocked(const struct view *v, const struct view_node *node,
         .view = v, .node = node, .service = s, .visit = keep_first_refusal, .arg = why });
     return why->len > before;
 }
+
+bool volume_move_has_conflict(const struct view *v, const struct view_node *source,
+                              const char *volume, const struct view_node *target,
+                              struct sw_err *why)
+{
+    SW_CLEANUP(move_source_fini) struct move_source from = { .view = v, .node = source };
+    SW_CLEANUP(plan_fini) struct move_plan plan = {};
+    SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(volume);
+
+    return source != nullptr && plan_make(&plan, &from, &name, 1, why) == 0 &&
+           plan_check_target(&plan, nullptr, target, why) == SW_E_CONFLICT;
+}

@@ -49,4 +49,10 @@ void drain_forecast(const struct drain_query *q);
 bool drain_is_blocked(const struct view *v, const struct view_node *node,
                       const struct view_service *s, struct sw_buf *why);
 
+/** volume_move_has_conflict() - true if a copy on @target is in the way of a move of @volume, which takes other volumes along.
+ * @why then names the remedy. @source may be NULL. */
+bool volume_move_has_conflict(const struct view *v, const struct view_node *source,
+                              const char *volume, const struct view_node *target,
+                              struct sw_err *why);
+
 #endif

@@ -1032,6 +1032,15 @@ static void empty_volume_of_another_service_is_an_empty_place_for_a_new_one(void
         "service s_pg would start with the new, empty volume s_files");
 }
 
+static void advice_to_move_names_a_copy_that_is_in_the_way(void **)
+{
+    apply(with("s_db", "s_log"));
+    apply(on_n2(with("s_web", "s_files")));
+    import(n[2], "s_log");
+    expect(deploy_both(also(with("s_db", "s_log"), "s_files"), on_n2(with("s_web", "s_files"))),
+           "first remove what is in the way (node n2 already has a volume named s_log");
+}
+
 static void declined_data_counts_as_left(void **)
 {
     apply(with("old_db", "first"));
@@ -1894,6 +1903,7 @@ int main(void)
         T(renamed_stack_is_asked_about_a_mount_that_only_an_alias_gave),
         T(renamed_stack_does_not_return_to_data_that_it_has_left),
         T(declined_data_counts_as_left),
+        T(advice_to_move_names_a_copy_that_is_in_the_way),
         T(empty_volume_of_another_service_is_an_empty_place_for_a_new_one),
         T(unwritten_volume_of_an_earlier_image_hides_data_too),
         T(former_name_does_not_bring_back_its_slot_volume_unasked),
