@@ -216,6 +216,7 @@ def check_project_claims(lab, folder, full):
     wait_claims(lab, "shop", [("shop_db", "/rows"), ("shop_db", "/unnamed"), *[("shop_web", "/uploads")] * full])
     check_dropped_mounts_are_refused(lab, "shop", folder, [
         ('"rows:/rows", ', "", "shop_rows"), ("  db:", "  pg:", "shop_db.unnamed.1"),
+        (", /unnamed", ", /other", "shop_db.unnamed.1"),
         *[(', "./uploads:/uploads"', "", "shop.uploads")] * full])
 
 

@@ -250,7 +250,14 @@ static bool keeps_without_mount(const struct losses *all, const struct check_ser
                                 const Swarm__V1__StackClaim *c)
 {
     SW_CLEANUP(sw_free_ptr) char *own = slot_mount_source(s->spec, c->target);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs kept = {};
 
+    /* Release 2.0 has recorded the path of a mount without a source as one that the image lacks. */
+    local_volume_kept_paths(all->k->view, s->spec->annotations, &kept);
+    if (s->stored != nullptr &&
+        local_volume_has_mount_at(s->stored->s->spec->task->container, c->target) &&
+        !has_image_volume(s, c->target) && !sw_strs_has(&kept, c->target))
+        return false;
     return strcmp(own, c->source) == 0 &&
            (has_image_volume(s, c->target) ||
             losses_claim_at(all->next, s->spec->annotations->name, c->target) != nullptr);
