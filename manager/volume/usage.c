@@ -113,6 +113,10 @@ static void note_place(const struct usage *u)
     Swarm__V1__Volume *record;
     Swarm__V1__VolumeCopy *here;
 
+    /* A mount without a source has left an empty home. The task's VOLUME has the same name, but an ID that its node chooses. */
+    if (claim == NULL && home != NULL && !is_away && (u->flags & LOCAL_OF_SLOT) &&
+        !home->has_data && !home->listed && home->id != 0)
+        volume_copy_on(volume_batch_edit(u->batch, u->name), u->task->node)->id = 0;
     if (is_away ? claim != NULL || !(u->flags & LOCAL_ORDINARY) || !task_is_live(u->task)
                 : volume_copy_of(known, slot) != NULL)
         return;
