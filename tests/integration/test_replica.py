@@ -150,6 +150,18 @@ def test_renamed_service_has_the_host_name_of_its_data(lab, swarm, tmp_path, mou
     assert inside(lab, f"{stack}_rabbit", "cat /data/name; hostname") == name * 2
 
 
+def test_printed_copy_to_a_relative_mount_keeps_the_host_name(lab, swarm, tmp_path):
+    write_project(tmp_path, {"data": {}}, volumes=["data:/data"])
+    swarm("deploy", "copied")
+    name = inside(lab, "copied_mq", "hostname | tee /data/name")
+    write_project(tmp_path, volumes=["./data:/data"])
+    remedy = wait_for("the report of the data", lambda: re.search(
+        r"or run: (.*)", swarm("deploy", "--dry-run", "copied", check=False).output))[1]
+    subprocess.run(remedy.replace("swarm ", f"{cli.SWARM} -H unix://{lab.sock(1)} "), shell=True, check=True, timeout=60)
+    swarm("deploy", "copied")
+    assert inside(lab, "copied_mq", "cat /data/name; hostname") == name * 2
+
+
 def test_restore_brings_the_host_name_of_its_files(lab, swarm, tmp_path, tmp_path_factory):
     repository = tmp_path_factory.mktemp("backups") / "repository"
     snapshots.quick_repository(repository)

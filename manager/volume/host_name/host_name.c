@@ -252,6 +252,35 @@ static bool take_from_predecessor(const struct volume_batch *records, const stru
     return false;
 }
 
+/* Data without a name may be a copy of what the replica had before, as from "volume export" and "volume import". */
+static bool take_for_copy(const struct volume_batch *records, const struct view_task *t,
+                          const struct host_name_places *places, char out[HOST_NAME_BYTES])
+{
+    SW_CLEANUP(host_name_places_fini) struct host_name_places had = { 0 };
+    const struct view_task *last = nullptr;
+    bool is_import = false;
+
+    for (size_t i = 0; i < places->all.n; i++) {
+        const Swarm__V1__Volume *record = volume_batch_get(records, places->all.v[i]);
+
+        for (size_t k = 0; record != nullptr && k < record->n_copies; k++)
+            is_import |= record->copies[k]->identity != nullptr &&
+                         record->copies[k]->identity->imported_ns != 0 &&
+                         record->copies[k]->has_data && record->copies[k]->used_ns == 0;
+    }
+    for (const struct sw_list *l = t->service->tasks.next; is_import && l != &t->service->tasks;
+         l = l->next) {
+        const struct view_task *other = sw_list_entry(l, struct view_task, of_service);
+
+        if (other->t->slot == t->t->slot && local_volume_task_has_run(other->t) &&
+            (last == nullptr || other->o->key > last->o->key))
+            last = other;
+    }
+    if (last != nullptr)
+        host_name_places_of(records->view, last, &had);
+    return had.all.n > 0 && host_name_of_task(last, out);
+}
+
 bool host_name_choose(const struct volume_batch *records, const struct view_task *t,
                       const Swarm__V1__Task *edit, char out[HOST_NAME_BYTES])
 {
@@ -279,7 +308,9 @@ bool host_name_choose(const struct volume_batch *records, const struct view_task
         if (is_newer(e, found) && has_data(records, &places, places.all.v[i]))
             found = e;
     }
-    return found != nullptr && take_name(found->name, out);
+    if (found != nullptr)
+        return take_name(found->name, out);
+    return places.all.n > 0 && take_for_copy(records, t, &places, out);
 }
 
 char *host_name_stop_reason(const struct view *v, const struct view_task *t)
