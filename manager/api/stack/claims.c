@@ -10,6 +10,7 @@
 #include "manager/api/codec/spec_codec.h"
 #include "manager/api/control/put.h"
 #include "manager/api/control/submit.h"
+#include "manager/api/stack/known_images.h"
 #include "manager/api/stack/request.h"
 #include "manager/storage/claims/alias.h"
 #include "manager/storage/claims/decide.h"
@@ -26,9 +27,13 @@ void stack_claims_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec, co
                           bool is_stored, struct data_facts *out)
 {
     json_auto_t *paths = volumes != nullptr ? json_loads(volumes, 0, nullptr) : nullptr;
+    const Swarm__V1__StackImage *known =
+        json_is_array(paths) ? nullptr : known_images_find(v, spec);
 
     out->declared = aliases_apply(v, spec, is_stored);
-    out->knows_image = json_is_array(paths);
+    out->knows_image = json_is_array(paths) || known != nullptr;
+    for (size_t i = 0; known != nullptr && i < known->n_volumes; i++)
+        sw_strs_add(&out->image_volumes, known->volumes[i]);
     for (size_t i = 0; i < json_array_size(paths) && i < SW_TASK_IMAGE_VOLUMES_MAX; i++) {
         const char *path = json_string_value(json_array_get(paths, i));
         struct sw_err ignored;

@@ -5,6 +5,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
+#include "manager/api/stack/known_images.h"
 #include "manager/api/stack/project.h"
 #include "manager/api/stack/removed.h"
 #include "manager/api/stack/replicate.h"
@@ -218,6 +219,7 @@ int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err)
     stack_project_commit(v, r->name, s);
     stack_replicate_commit(r, s, x);
     drop_old_revisions(s);
+    known_images_commit(r, s);
     s->pass++;
     s->first_new_key = txn_next_key(x);
     r->serial = ++s->serial;
