@@ -137,6 +137,7 @@ class User:
             if status == 0:
                 self.accept(stack, project)
                 return True
+            may_refuse = promises.touches_data(stack, project, self.others(stack) + self.retired, self.has_removed_data)
             if "--allow-older" in output and "--allow-older" not in command:
                 command = command.replace("swarm deploy", "swarm deploy --allow-older")
             elif held := re.findall(r"Service \S+_(\w+) was not taken back", output):
@@ -152,9 +153,13 @@ class User:
                 command = downgrade[-1]
             elif not found and any(s.image == BROKEN and refusals.names(output, s.name) for s in project.services):
                 return True
+            elif not found and "waiting for volume" in output and "was withdrawn" in output and may_refuse:
+                self.say("  the user gives up")  # a wait in place of a refusal
+                self.check_all()
+                return False
             elif not found:
                 raise Broken(f"{' '.join(command.split()[:2])} fails", command)
-            elif not promises.touches_data(stack, project, self.others(stack) + self.retired, self.has_removed_data):
+            elif not may_refuse:
                 raise Broken("an edit that touches no data is refused", found[0].reason)
             elif again := obeyed & set(found):
                 raise Broken("a remedy does not end its refusal", again.pop().text)

@@ -190,8 +190,9 @@ def forget_left(stack: Stack, seen: dict[Key, Database]) -> None:
             stack.forgotten |= {key: set(rows) for key, rows in stack.left.items() if key.service == id}
 
 
-def may_differ(stack: Stack, key: Key, before: Database, now: Database, seen: dict[Key, Database]) -> bool:
-    """True if one of the documented exceptions allows it to lack the rows that it had."""
+def may_differ(stack: Stack, key: Key, before: Database, now: Database, seen: dict[Key, Database],
+               stopped: set[str]) -> bool:
+    """True if one of the documented exceptions allows it to lack the rows that it had. stopped: have no replicas."""
     assert before.mount_point is not None
     if before.may_start_empty:
         return True
@@ -215,7 +216,8 @@ def may_differ(stack: Stack, key: Key, before: Database, now: Database, seen: di
     if before.layout.service.name != now.layout.service.name and not before.must_continue:
         former = before.layout.place_at(before.mount_point)
         return now.mount_point is None or any(
-            has_rows(other, before) or former in other.layout.places().values() for other in seen.values())
+            has_rows(other, before) or former in other.layout.places().values() for other in seen.values()) or any(
+            other.source == before.source and k.service in stopped for k, other in stack.databases.items())
     return False
 
 
@@ -247,7 +249,7 @@ def check_rows(stack: Stack, project: Project, containers: dict[str, list[Contai
         if before is None or not before.rows:
             continue
         if not has_rows(now, before):
-            if not may_differ(stack, key, before, now, seen):
+            if not may_differ(stack, key, before, now, seen, {s.id for s in project.services if s.replicas == 0}):
                 raise describe_loss(stack, key, before, now)
             stack.left.setdefault(key, set()).add(before.rows[0])
         elif now.password != before.password and not (before.may_get_new_password or before.may_start_empty or
@@ -322,7 +324,14 @@ def touches_data(stack: Stack, project: Project, others: list[Stack], has_remove
         return {(id, *mount) for id, layout in layouts.items() for mount in layout.all_places().items()}
 
     gained, lost = mounts(new) - mounts(old), mounts(old) - mounts(new)
+    # A service that returns gets the volumes without a name that it had written, whatever its image declares.
+    returned = {(id, db.mount_point, new[id].own_place(db.mount_point)) for id in new.keys() - old.keys()
+                for db in stack.databases.values()
+                if db.mount_point and new[id].own_place(db.mount_point) in stack.written}
+    gained |= returned
     if any(place in stack.written and target in new[id].places() for id, target, place in gained):
+        return True
+    if returned and stack.has_continued:  # another service may have them now
         return True
     if any(place in stack.written and id in new and target in old[id].places() for id, target, place in lost):
         return True

@@ -46,6 +46,7 @@ struct pairing {
     struct left *left;        /* of one owner */
     size_t n_left;
     const char *owner;      /* as in struct loss */
+    bool is_unknown;        /* whether @owner is of this project */
     struct sw_strs sources; /* the keys of @mounted */
     struct sw_map mounted;  /* the sources that services will have */
     bool has_mounted;
@@ -89,7 +90,14 @@ static void add_place(struct pairing *p, const Swarm__V1__StackClaim *c, enum lo
 static bool is_refused(const struct losses *all, const Swarm__V1__StackClaim *c)
 {
     for (size_t i = 0; i < all->n; i++) {
-        if (all->v[i].source != nullptr && strcmp(all->v[i].source, c->source) == 0)
+        const struct loss *l = &all->v[i];
+
+        /* One path can continue with only one of the data, so the others are offered afterwards. */
+        if (l->source != nullptr
+                ? strcmp(l->source, c->source) == 0
+                : l->service != nullptr &&
+                      strcmp(l->service->spec->annotations->name, c->service) == 0 &&
+                      sw_container_path_equal(l->target, c->target))
             return true;
     }
     return false;
@@ -172,16 +180,15 @@ static bool is_same_service(const struct pairing *p, const char *service,
                          c->service);
 }
 
-/* A manager need not have the image of a new service. One that it has may write where an earlier version had a VOLUME. */
+/* A manager need not have the image of a new service. The same service of a renamed stack may write where an earlier image
+ * had a VOLUME. */
 static bool may_write_at(const struct pairing *p, const struct check_service *s,
                          const Swarm__V1__StackClaim *c)
 {
-    const struct view_service *owner = view_service_by_name(p->view, c->service);
-
     if (s->stored != nullptr || source_mount_at(s->spec, c->target) != nullptr)
         return false;
-    if (is_same_service(p, s->spec->annotations->name, c) ||
-        (owner != nullptr && check_has_same_image(s->spec, owner->s->spec)))
+    if (is_same_service(p, s->spec->annotations->name, c) &&
+        !(p->is_unknown && s->facts->knows_image))
         return true;
     return p->owner == nullptr && !s->facts->knows_image && !p->all->k->deploy->is_preview;
 }
@@ -499,6 +506,7 @@ static void pair_removed_stack(struct pairing *p, const char *stack)
         return;
     project = d->project_of != nullptr ? d->project_of(d->arg, stack) : DATA_PROJECT_UNKNOWN;
     p->owner = stack;
+    p->is_unknown = project == DATA_PROJECT_UNKNOWN;
     if (project == DATA_PROJECT_SAME) {
         losses_check_successors(p->all, its, stack);
         add_older_places(p, its);
@@ -545,6 +553,7 @@ static void pair_removed_stacks(struct pairing *p)
     }
     for (size_t i = 0; i < n; i++)
         pair_removed_stack(p, stacks[i]);
+    p->is_unknown = false;
 }
 
 static bool is_claimed(const struct view *v, const char *source)

@@ -62,6 +62,9 @@ static void put_place(struct sw_buf *out, const struct loss *l)
     else if (l->kind == LOSS_HIDDEN)
         sw_buf_printf(out, "would get %s %s at %s, which hides what it may have written there",
                       folder_noun(name), name, l->target);
+    else if (l->kind == LOSS_NESTED)
+        sw_buf_printf(out, "would start with %s %s at %s, which has the files of another path",
+                      folder_noun(name), name, l->target);
     else if (l->kind == LOSS_OLDER)
         sw_buf_printf(out, "would return to the older data in %s %s at %s", folder_noun(name), name,
                       l->target);
@@ -338,6 +341,8 @@ static void put_release_condition(struct sw_buf *out, const struct losses *all,
 
     if (l->kind == LOSS_OLDER)
         sw_buf_puts(out, " except for that older data");
+    else if (l->kind == LOSS_NESTED)
+        sw_buf_puts(out, " except for those files");
     else if (l->kind == LOSS_HIDDEN)
         sw_buf_printf(out, " at %s, and keep the rest", l->target);
     else if (moved != nullptr && l->kind != LOSS_SUBPATH)

@@ -178,6 +178,22 @@ static bool has_other_subpath(const Swarm__V1__Mount *had, const Swarm__V1__Moun
            strcmp(had->volume_subpath, gets->volume_subpath) != 0;
 }
 
+/* With VOLUME /db/data and the mount data:/db, the rows are not in "data". Moving that mount to /db/data is no switch to other data. */
+static bool is_nested_with(const struct losses *all, const Swarm__V1__StackClaim *c,
+                           const char *source)
+{
+    for (size_t i = 0; all->stack != nullptr && i < all->now->n_claims; i++) {
+        const Swarm__V1__StackClaim *other = all->now->claims[i];
+
+        if (other->state != CLAIM_STATE(LEFT) && strcmp(other->service, c->service) == 0 &&
+            strcmp(other->source, source) == 0 &&
+            (sw_container_path_contains(other->target, c->target) ||
+             sw_container_path_contains(c->target, other->target)))
+            return true;
+    }
+    return false;
+}
+
 static void compare_slots(struct losses *all, struct loss l, const Swarm__V1__StackClaim *place)
 {
     const struct view *v = all->k->view;
@@ -201,8 +217,9 @@ static void compare_slots(struct losses *all, struct loss l, const Swarm__V1__St
         l.kind = all->stack != nullptr &&
                          has_left(all, l.service, l.claim->service, l.target, place->source, gets)
                      ? LOSS_OLDER
-                     : LOSS_EMPTY;
-        if (l.kind == LOSS_OLDER || !losses_has_files(all, place, l.data.slot)) {
+                 : is_nested_with(all, l.claim, place->source) ? LOSS_NESTED
+                                                               : LOSS_EMPTY;
+        if (l.kind != LOSS_EMPTY || !losses_has_files(all, place, l.data.slot)) {
             l.source = place->source;
             losses_add(all, l);
             return;
@@ -263,7 +280,8 @@ static bool keeps_without_mount(const struct losses *all, const struct check_ser
             losses_claim_at(all->next, s->spec->annotations->name, c->target) != nullptr);
 }
 
-/* True if the path of @c is now in a new mount above it, which has other existing data. */
+/* True if the path of @c is now in a new mount above it, which has other existing data. If an alias has chosen that,
+ * the file may only have moved the mount. */
 static bool is_switched_above(struct losses *all, const struct check_service *s,
                               const Swarm__V1__StackClaim *c)
 {
@@ -272,7 +290,9 @@ static bool is_switched_above(struct losses *all, const struct check_service *s,
     SW_CLEANUP(sw_free_ptr) char *name = nullptr;
 
     place = above != nullptr ? place_at(all, s, above, above->target) : nullptr;
-    if (place == nullptr || has_image_volume(s, c->target))
+    if (place == nullptr || has_image_volume(s, c->target) ||
+        (s->facts->declared != nullptr &&
+         !pb_equal(source_mount_at(s->facts->declared, above->target), above)))
         return false;
     name = source_in_slot(place->source, check_first_slot(s->spec));
     return strcmp(place->source, c->source) != 0 &&

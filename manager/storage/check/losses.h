@@ -15,6 +15,7 @@ enum loss_kind : uint8_t {
     LOSS_POSSIBLE, /* likewise, if the image, which is not known, has a VOLUME there */
     LOSS_NOTHING,  /* nothing that keeps data is mounted there */
     LOSS_OLDER,    /* it has data that was left before */
+    LOSS_NESTED,   /* the service has had it above or below that path, so it has other files */
     LOSS_SUBPATH,  /* it is another path of the project, in the same volume */
     LOSS_COVERED,  /* it is a new VOLUME above the data */
     LOSS_HIDDEN,   /* it is a new mount or VOLUME inside the data, where files may be */

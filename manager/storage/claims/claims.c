@@ -297,13 +297,18 @@ bool claims_depend_on(const Swarm__V1__StackClaims *all, const char *name)
     return false;
 }
 
-bool claims_need_alias(const struct view *v, const Swarm__V1__StackClaims *all,
-                       const Swarm__V1__StackAlias *a)
+bool claims_know_alias(const struct view *v, const Swarm__V1__StackAlias *a)
 {
     SW_CLEANUP(sw_free_ptr) char *name = replaced_source(a);
 
+    return source_is_known(v, a->source) || source_is_known(v, name);
+}
+
+static bool needs_alias(const struct view *v, const Swarm__V1__StackClaims *all,
+                        const Swarm__V1__StackAlias *a)
+{
     return (all->n_claims > 0 && all->claims[0]->state == CLAIM_STATE(MOUNTED)) ||
-           source_is_known(v, a->source) || source_is_known(v, name);
+           claims_know_alias(v, a);
 }
 
 static bool is_needed(const struct view *v, const Swarm__V1__StackClaims *all)
@@ -333,7 +338,7 @@ Swarm__V1__StackClaims *claims_now(const struct view *v, const char *stack, int6
             pass_on_left(&m, stored, stored->claims[i]);
     }
     for (size_t i = 0; i < stored->n_aliases; i++) {
-        if (claims_need_alias(v, m.next, stored->aliases[i]))
+        if (needs_alias(v, m.next, stored->aliases[i]))
             pb_add(&m.next->n_aliases, &m.next->aliases, pb_clone(stored->aliases[i]));
     }
     m.next->is_copy = stored->is_copy || (m.stack != nullptr && *m.stack->data_from != '\0');

@@ -35,9 +35,8 @@ Swarm__V1__StackClaim *claims_find_at(const Swarm__V1__StackClaims *all, const c
 /** claims_set_released() - allow the next deploy of @stack to leave the data of its mounted claim @c. */
 void claims_set_released(const struct view *v, const char *stack, Swarm__V1__StackClaim *c);
 
-/** claims_need_alias() - true if @all, from claims_now(), has a mounted claim, or either name of @a is known. */
-bool claims_need_alias(const struct view *v, const Swarm__V1__StackClaims *all,
-                       const Swarm__V1__StackAlias *a);
+/** claims_know_alias() - true if a volume or a folder is known under either name of @a. */
+bool claims_know_alias(const struct view *v, const Swarm__V1__StackAlias *a);
 
 /** claims_depend_on() - true if a claim or an alias in @all may end when the volume or folder @name is deleted. */
 bool claims_depend_on(const Swarm__V1__StackClaims *all, const char *name);

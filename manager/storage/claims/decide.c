@@ -83,13 +83,22 @@ static int parse_place(const struct claims_decision *d, const char *place, Swarm
     return *name != '\0' ? check_source(name, err) : 0;
 }
 
+/* One with a relative mount comes first, because only its mount can replace another relative one. */
 static const Swarm__V1__StackClaim *any_claim(const Swarm__V1__StackClaims *all, const char *source)
 {
+    const Swarm__V1__StackClaim *found = nullptr;
+
     for (size_t i = 0; i < all->n_claims; i++) {
-        if (*all->claims[i]->service != '\0' && strcmp(all->claims[i]->source, source) == 0)
-            return all->claims[i];
+        const Swarm__V1__StackClaim *c = all->claims[i];
+
+        if (*c->service == '\0' || strcmp(c->source, source) != 0)
+            continue;
+        if (found == nullptr ||
+            (c->state == found->state && alias_can_replace(found->mount, c->mount) &&
+             !alias_can_replace(c->mount, found->mount)))
+            found = c;
     }
-    return nullptr;
+    return found;
 }
 
 static void take_secret(struct claims_decision *d, const char *stack, const char *secret)
@@ -184,10 +193,10 @@ static int find_claim(struct claims_decision *d, const char *data,
             continue;
         if (*out == nullptr && c->state == CLAIM_STATE(MOUNTED) &&
             view_by_name(d->view, VIEW_SERVICE, c->service) != nullptr)
-            return sw_err_set(
-                err, SW_E_CONFLICT,
-                "service %.64s of another stack has %s %.100s; remove that stack first", c->service,
-                folder_noun(data), data);
+            return sw_err_set(err, SW_E_CONFLICT,
+                              "service %.64s of another stack has %s %.100s; to get a copy, deploy "
+                              "with --data-from",
+                              c->service, folder_noun(data), data);
         if (c->state != CLAIM_STATE(LEFT) &&
             (from == nullptr || other->removed_ns > claims_stored(d->view, from)->removed_ns))
             from = r->name;
@@ -211,7 +220,10 @@ int claims_pass(struct claims_decision *d, const char *data, const char *place, 
         find_claim(d, data, &claim, err) < 0)
         return err->code;
     pb_set_string(&a->source, data);
-    if (!claims_need_alias(d->view, all, a))
+    /* A name that an alias has replaced so far may be meant to begin empty. */
+    if (claim == nullptr && !claims_know_alias(d->view, a) &&
+        alias_find(all, "", "", a->name) == nullptr &&
+        alias_find(all, a->service, a->target, a->name) == nullptr)
         return sw_err_set(err, SW_E_NOT_FOUND, "%s %.100s not found", folder_noun(data), data);
     if (claim != nullptr && claim->mount != nullptr) {
         a->mount = pb_clone(claim->mount);
@@ -226,11 +238,12 @@ int claims_pass(struct claims_decision *d, const char *data, const char *place, 
     if (all->n_aliases >= ALIASES_MAX)
         return sw_err_set(err, SW_E_INVALID, "a stack can have at most %zu such decisions",
                           ALIASES_MAX);
-    /* The later decision counts. */
+    /* The later decision about one path counts. An alias for a name says nothing about the other paths of the data. */
     for (size_t i = 0; i < all->n_claims; i++) {
         Swarm__V1__StackClaim *c = all->claims[i];
 
-        if (strcmp(c->source, data) == 0 && is_named(a->service, a->target, c->service, c->target))
+        if (strcmp(c->source, data) == 0 && *a->service != '\0' &&
+            is_named(a->service, a->target, c->service, c->target))
             c->is_released = false;
     }
     pb_add(&all->n_aliases, &all->aliases, sw_steal(a));
@@ -238,6 +251,20 @@ int claims_pass(struct claims_decision *d, const char *data, const char *place, 
 }
 
 /* ---- "stack release" ------------------------------------------------------------------------- */
+
+/* True if @data is mounted, and nowhere but in @service at @target. */
+static bool names_all_claims(const Swarm__V1__StackClaims *all, const char *data,
+                             const char *service, const char *target)
+{
+    for (size_t i = 0; i < all->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = all->claims[i];
+
+        if (c->state != CLAIM_STATE(LEFT) && strcmp(c->source, data) == 0 &&
+            !is_named(service, target, c->service, c->target))
+            return false;
+    }
+    return claims_find(all, service, data, CLAIM_STATE(MOUNTED)) != nullptr;
+}
 
 int claims_release(struct claims_decision *d, const char *what, struct sw_err *err)
 {
@@ -248,14 +275,19 @@ int claims_release(struct claims_decision *d, const char *what, struct sw_err *e
     char *data = sw_strndup(what, colon != nullptr ? (size_t)(colon - what) : strlen(what));
     Swarm__V1__StackClaims *all = d->all;
     Swarm__V1__StackClaim *declined;
-    bool is_found = false;
+    bool is_found = false, had_alias = false;
 
     if (check_source(data, err) < 0)
         return err->code;
     for (size_t i = all->n_aliases; i-- > 0;) {
-        if (strcmp(all->aliases[i]->source, data) == 0 &&
-            is_named(service, target, all->aliases[i]->service, all->aliases[i]->target))
+        const Swarm__V1__StackAlias *a = all->aliases[i];
+
+        if (strcmp(a->source, data) == 0 &&
+            (is_named(service, target, a->service, a->target) ||
+             (*a->service == '\0' && names_all_claims(all, data, service, target)))) {
             remove_alias(all, i);
+            had_alias = true;
+        }
     }
     for (size_t i = 0; i < all->n_claims; i++) {
         Swarm__V1__StackClaim *c = all->claims[i];
@@ -270,7 +302,7 @@ int claims_release(struct claims_decision *d, const char *what, struct sw_err *e
             c->is_released = false;
         }
     }
-    if (is_found)
+    if (is_found || (had_alias && !source_is_known(d->view, data)))
         return 0;
     if (*service != '\0')
         return sw_err_set(err, SW_E_NOT_FOUND, "service %.64s has no data in %s %.100s", service,

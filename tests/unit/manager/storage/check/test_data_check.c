@@ -481,6 +481,48 @@ static void rollback_to_data_with_an_alias_can_continue_with_the_newer_data(void
     assert_string_equal(last_mount(restored)->source, "s_v3");
 }
 
+static Swarm__V1__Service *with_inner(const char *source)
+{
+    Swarm__V1__Service *s = also(with("s_db", source), "s_outer");
+
+    pb_set_string(&s->spec->task->container->mounts[0]->target, "/outer/data");
+    return at(s, "/outer");
+}
+
+static void mount_that_moves_onto_the_data_below_it_is_no_switch(void **)
+{
+    apply(with_inner("s_rows"));
+    expect(request(with_inner("s_outer")),
+           "would start with volume s_outer at /outer/data, which has the files of another path, "
+           "while its data is in volume s_rows");
+    obey("To continue");
+    assert_string_equal(request(with_inner("s_outer")), "");
+}
+
+static void printed_release_undoes_the_printed_claim(void **)
+{
+    SW_CLEANUP(sw_free_ptr) char *refusal = nullptr;
+
+    apply(with("s_db", "s_old"));
+    refusal = sw_strdup(request(with("s_db", "s_new")));
+    obey("To continue");
+    assert_string_equal(source_for(with("s_db", "s_new")), "s_old");
+    (void)snprintf(answered, sizeof(answered), "%s", refusal);
+    obey("To start empty");
+    assert_string_equal(source_for(with("s_db", "s_new")), "s_new");
+    assert_string_equal(request(with("s_db", "s_new")), "");
+}
+
+static void claim_for_misspelled_data_is_refused(void **)
+{
+    SW_CLEANUP(claims_decision_fini) struct claims_decision d = { .view = m.view, .stack = "s" };
+    struct sw_err err;
+
+    apply(with("s_db", "s_old"));
+    d.all = claims_now(m.view, "s", m.now_ns);
+    assert_int_equal(claims_pass(&d, "s_odl", "s_new", &err), SW_E_NOT_FOUND);
+}
+
 static void release_counts_once_and_only_for_its_service(void **)
 {
     apply(with("s_db", "s_old"));
@@ -645,7 +687,8 @@ static void renamed_service_is_refused_whatever_its_image_is_called(void **)
            "  To continue with the data, run: swarm stack claim s s_db.data.{{.Task.Slot}} "
            "s_pg:/data\n");
     expect(replacing("s_db", imaged(without_mount("s_pg"), "unknown")), "if its image keeps data");
-    expect(with_image("s_db", without_mount("s_pg"), nullptr), "if its image keeps data");
+    assert_string_equal(with_image("s_db", without_mount("s_pg"), nullptr), "");
+    expect(with_image("s_db", without_mount("s_pg"), "/data"), "To continue");
     obey("To continue");
     assert_string_equal(replacing("s_db", without_mount("s_pg")), "");
     remove_service("s", "s_db");
@@ -1895,6 +1938,9 @@ int main(void)
         T(renamed_service_does_not_return_to_data_that_it_has_left),
         T(return_to_data_that_was_left_is_refused),
         T(rollback_to_data_with_an_alias_can_continue_with_the_newer_data),
+        T(mount_that_moves_onto_the_data_below_it_is_no_switch),
+        T(printed_release_undoes_the_printed_claim),
+        T(claim_for_misspelled_data_is_refused),
         T(release_counts_once_and_only_for_its_service),
         T(data_at_two_paths_is_released_at_one),
         T(return_to_older_data_is_refused_while_it_is_mounted_elsewhere),
