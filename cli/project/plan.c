@@ -92,6 +92,26 @@ static const json_t *deployed_mount(const struct project_plan *p, const json_t *
     return old;
 }
 
+/* True if the service of @m has had its path in a volume, at another target. */
+static bool has_moved(const struct project_plan *p, const json_t *deployed,
+                      const struct project_mount *m)
+{
+    const json_t *old;
+    size_t i;
+
+    json_array_foreach(
+        js_get(json_object_get(deployed, js_str(m->spec, "Name")), "Spec." PROJECT_MOUNTS), i, old)
+    {
+        const json_t *label =
+            json_object_get(js_get(old, "VolumeOptions.Labels"), SW_LABEL_PROJECT_PATH);
+        SW_CLEANUP(sw_free_ptr) char *path = project_join(p->dir, js_text(label));
+
+        if (label != nullptr && strcmp(path, m->path) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Return: the source on the nodes if @m stays a bind mount, for sw_free(); otherwise NULL. */
 static char *kept_source(const struct project_plan *p, const json_t *deployed,
                          const struct project_mount *m)
@@ -102,8 +122,10 @@ static char *kept_source(const struct project_plan *p, const json_t *deployed,
     if (is_bind(old))
         return cli_strdup(js_str(
             project_below(p->dir, js_str(old, "Source")) != NULL ? m->mount : old, "Source"));
+    if (old != NULL || has_moved(p, deployed, m))
+        return NULL;
     /* A new mount must see what the others have written. */
-    for (size_t i = 0; old == NULL && i < p->n_mounts; i++) {
+    for (size_t i = 0; i < p->n_mounts; i++) {
         const char *rest = project_below(p->mounts[i].path, m->path);
         const json_t *other = rest != NULL ? deployed_mount(p, deployed, &p->mounts[i]) : NULL;
 
