@@ -132,7 +132,8 @@ def note_decision(stack: Stack, project: Project, refusal: Refusal, continues: b
         if refusal.is_about_secrets:
             db.may_get_new_password |= not continues
         elif not statements and not continues:  # "volume use --empty" takes effect at once
-            if any(names(output, name) for name, id in ids.items() if id == key.service):
+            if any(names(output, name) for name, id in ids.items() if id == key.service) or (
+                    db.source != "" and f"/{db.source} is the current copy" in output):
                 db.may_start_empty = db.is_emptied = True
         for said in statements:
             gets_it = ids.get(said.service) == key.service and covers(said.path, key.path)

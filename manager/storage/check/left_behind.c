@@ -261,8 +261,12 @@ static bool is_declined(const struct pairing *p, const char *source)
 static void add_left(struct pairing *p, const Swarm__V1__StackClaims *claims,
                      const Swarm__V1__StackClaim *c, enum match least, const char *name)
 {
+    const Swarm__V1__StackClaim of_anybody = { .service = (char[]){ "" }, .source = c->source };
+    /* A service without replicas may have been given data that it has not used yet. */
     const struct claim_data data =
-        c->is_released ? (struct claim_data){} : claim_data(p->view, c, 0);
+        c->is_released
+            ? (struct claim_data){}
+            : claim_data(p->view, alias_has_source(claims, c->source) ? &of_anybody : c, 0);
 
     if (data.node == 0 || stays_mounted(p, c->source) ||
         (p->owner != nullptr && is_declined(p, c->source)))

@@ -252,15 +252,14 @@ int claims_pass(struct claims_decision *d, const char *data, const char *place, 
 
 /* ---- "stack release" ------------------------------------------------------------------------- */
 
-/* True if @data is mounted, and nowhere but in @service at @target. */
+/* True if @data is mounted in @service at @target, and no other service has or had it. */
 static bool names_all_claims(const Swarm__V1__StackClaims *all, const char *data,
                              const char *service, const char *target)
 {
     for (size_t i = 0; i < all->n_claims; i++) {
         const Swarm__V1__StackClaim *c = all->claims[i];
 
-        if (c->state != CLAIM_STATE(LEFT) && strcmp(c->source, data) == 0 &&
-            !is_named(service, target, c->service, c->target))
+        if (strcmp(c->source, data) == 0 && !is_named(service, target, c->service, c->target))
             return false;
     }
     return claims_find(all, service, data, CLAIM_STATE(MOUNTED)) != nullptr;
