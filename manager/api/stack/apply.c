@@ -107,7 +107,7 @@ static int write_service(struct batch *b, uint64_t key, bool is_kept, struct sw_
     const bool restores = a->is_withdrawn || a->kind == STACK_KIND(ROLLBACK);
     const bool runs_once =
         stack_runs_once(item, restores ? stack_revision(x->stack, x->stack->target) : nullptr);
-    struct control_put p = { .by = { a->author, sw_buf_str(&b->kept) },
+    struct control_put p = { .by = { .author = a->author, .dropped = sw_buf_str(&b->kept) },
                              .mode = restores  ? CONTROL_PUT_RESTORE
                                      : is_kept ? CONTROL_PUT_KEEP
                                                : CONTROL_PUT_DEPLOY,
