@@ -157,7 +157,8 @@ def test_printed_copy_to_a_relative_mount_keeps_the_host_name(lab, swarm, tmp_pa
     write_project(tmp_path, volumes=["./data:/data"])
     remedy = wait_for("the report of the data", lambda: re.search(
         r"or run: (.*)", swarm("deploy", "--dry-run", "copied", check=False).output))[1]
-    subprocess.run(remedy.replace("swarm ", f"{cli.SWARM} -H unix://{lab.sock(1)} "), shell=True, check=True, timeout=60)
+    subprocess.run(remedy.replace("swarm ", f"{cli.SWARM} -H unix://{lab.sock(1)} "), shell=True, check=True,
+                   timeout=60)
     swarm("deploy", "copied")
     assert inside(lab, "copied_mq", "cat /data/name; hostname") == name * 2
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * with_data.c - a task goes to its data, waits for it, or leaves it when a limited wait has ended. */
+#include <assert.h>
+
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/view/node/argument.h"
@@ -79,10 +81,13 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
 enum volume_verdict place_judge(const struct placement *p, struct volume_wait *w)
 {
     const Swarm__V1__VolumeCopy *home = w->need->home;
-    const struct view_node *node = view_node(p->view, home->node);
-    const struct volume_fit fit = place_fit_of(p->q, home->node);
+    const struct view_node *node;
+    struct volume_fit fit;
     bool awaits_move;
 
+    assert(home != nullptr);
+    node = view_node(p->view, home->node);
+    fit = place_fit_of(p->q, home->node);
     w->hostname = node_argument_of_copy(p->view, home);
     w->reason = SW_REASON_VOLUME_NODE_REFUSES;
     if (node == NULL)
