@@ -85,11 +85,11 @@ def test_new_server_starts_after_the_removed_one_has_shut_down(lab, source, seco
         wait_for("the end of the server", lambda: not pathlib.Path(inside(new, "/")).exists())
 
 
-def test_same_program_under_another_name_waits_for_its_folder(lab):
+def test_writer_waits_for_the_folder_of_a_task_that_is_being_removed(lab):
     """The old service still exists, so only the node relates the two."""
-    def create(name, script):
+    def create(name, script, options=""):
         swarm(lab, "service", "create", "--detach", "--no-resolve-image", "--name", name, "--stop-grace-period", "5m",
-              "--constraint", "node.hostname==node1", "--mount", f"type=bind,source={folder},target=/data",
+              "--constraint", "node.hostname==node1", "--mount", f"type=bind,source={folder},target=/data{options}",
               "busybox:1", "sh", "-c", script)
 
     writer = ("trap : TERM; echo start >>/data/log; until rm /data/exit; do sleep 0.1; done 2>/dev/null; "
@@ -99,13 +99,13 @@ def test_same_program_under_another_name_waits_for_its_folder(lab):
         create("files", writer)
         wait_for("the first writer", log.exists)
         swarm(lab, "service", "scale", "--detach", "files=0")
-        create("archive", writer)
+        create("archive", "echo another command; " + writer)
         wait_for("the reason", lambda: [t for t in lab.tasks("archive") if "is still stopping" in str(t["Status"])])
-        create("other", "trap exit TERM; sleep 1000 & wait")
-        lab.wait_running("other", 1)
+        create("reader", "trap exit TERM; sleep 1000 & wait", ",readonly")
+        lab.wait_running("reader", 1)
         exit_now.touch()
         wait_for("the second writer", lambda: len(log.read_text().split()) == 3)
         assert log.read_text().split() == ["start", "end", "start"]
-        swarm(lab, "service", "rm", "files", "archive", "other")
+        swarm(lab, "service", "rm", "files", "archive", "reader")
         exit_now.touch()
         wait_for("its end", lambda: len(log.read_text().split()) == 4)
