@@ -30,6 +30,7 @@ struct stopping_writers {    /* {0} is empty */
     int64_t deadline_ns;     /* the earliest time at which a wait expires; 0: none */
 };
 
+/** stopping_writers_fini() - free the index. @w belongs to the caller, and is empty afterwards. */
 void stopping_writers_fini(struct stopping_writers *w);
 
 /** stopping_writers_note() - follow a change of a task. @after is NULL if it was deleted. @specs

@@ -112,8 +112,9 @@ static bool has_other_service(const struct losses *all, const struct loss *l)
     return false;
 }
 
-/* The PLACE of "stack claim", for sw_free(). A name means the same in all services, unless @is_for_one, or others are
- * to keep what it stands for now. In a revision, a name may be the result of an alias, and then gets no other for all services. */
+/* The PLACE of "stack claim", for sw_free(). A bare name, such as shop_rows, applies to all services. The form
+ * SERVICE:NAME:PATH is used instead with @is_for_one, if other services are to keep the present meaning of the name, and in a
+ * rollback, whose names may already be the result of an alias. */
 static char *place_word(const struct losses *all, const struct loss *l, bool is_for_one)
 {
     SW_CLEANUP(sw_free_ptr) char *name = losses_declared_name(all, l->service, l->target);

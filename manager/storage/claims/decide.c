@@ -220,7 +220,7 @@ int claims_pass(struct claims_decision *d, const char *data, const char *place, 
         find_claim(d, data, &claim, err) < 0)
         return err->code;
     pb_set_string(&a->source, data);
-    /* A name that an alias has replaced so far may be meant to begin empty. */
+    /* Unknown data is a typing error, unless it replaces an alias: "stack claim shop rows rows" gives "rows" a new volume. */
     if (claim == nullptr && !claims_know_alias(d->view, a) &&
         alias_find(all, "", "", a->name) == nullptr &&
         alias_find(all, a->service, a->target, a->name) == nullptr)
