@@ -26,6 +26,7 @@ enum option {
     AUTH,
     PROTOCOL,
     HTTP,
+    CHECK,
     REQUEST_HEADER,
     RESPONSE_HEADER,
     OPTIONS
@@ -44,6 +45,7 @@ static const struct {
     [AUTH] = { "auth", "the name of a secret" },
     [PROTOCOL] = { "protocol", "http, h2c or https" },
     [HTTP] = { "http", "redirect, allow or only" },
+    [CHECK] = { "check", "a path such as /health, or off" },
     [REQUEST_HEADER] = { "request-header", "NAME:VALUE, or NAME: to remove the header" },
     [RESPONSE_HEADER] = { "response-header", "NAME:VALUE, or NAME: to remove the header" },
 };
@@ -173,6 +175,19 @@ static unsigned choice(const char *value, const char *const words[3])
     return i;
 }
 
+/* @value goes into a request line (RFC 9112, section 3.2.1). */
+static bool set_check(struct sw_route *r, const char *value)
+{
+    const size_t len = strlen(value);
+
+    r->is_unchecked = strcmp(value, "off") == 0;
+    if (value[0] != '/' || len > SW_ROUTE_PATH_MAX ||
+        strspn(value, PATH_CHARS "/?%!$&'()*+,;=:@") != len)
+        return r->is_unchecked;
+    memcpy(r->check, value, len + 1);
+    return true;
+}
+
 static bool set_option(struct sw_route *r, enum option option, const char *value)
 {
     static const char *const protocols[] = { "http", "h2c", "https" };
@@ -209,6 +224,8 @@ static bool set_option(struct sw_route *r, enum option option, const char *value
     case HTTP:
         r->http = (enum sw_route_http)choice(value, http_modes);
         return r->http <= SW_ROUTE_HTTP_ONLY;
+    case CHECK:
+        return set_check(r, value);
     case REQUEST_HEADER:
     case RESPONSE_HEADER:
     case OPTIONS:
@@ -333,7 +350,8 @@ static int parse_option(char *text, struct sw_route *r, bool seen[OPTIONS], stru
     if (o == OPTIONS)
         return sw_err_set(err, SW_E_INVALID,
                           "unknown option \"%.*s\": the options are port, strip, redirect, hsts, "
-                          "sticky, allow, auth, protocol, http, request-header and response-header",
+                          "sticky, allow, auth, protocol, http, check, request-header and "
+                          "response-header",
                           (int)SW_MIN(strcspn(name, ":"), (size_t)60), name);
     if ((o == REQUEST_HEADER || o == RESPONSE_HEADER) && text != NULL && strchr(text, ':') != NULL)
         return add_header(r, o == REQUEST_HEADER ? SW_ROUTE_REQUEST : SW_ROUTE_RESPONSE, text, err);
@@ -354,6 +372,8 @@ static int check_combination(const struct sw_route *r, const bool seen[OPTIONS],
     if (seen[REDIRECT] && (seen[PORT] || seen[PROTOCOL] || r->sticky))
         return sw_err_set(err, SW_E_INVALID,
                           "a redirect reaches no task, so it takes no port, protocol or sticky");
+    if (seen[REDIRECT] && seen[CHECK])
+        return sw_err_set(err, SW_E_INVALID, "a redirect reaches no task, so it takes no check");
     if (seen[REDIRECT] && r->n_headers > 0)
         return sw_err_set(err, SW_E_INVALID, "a redirect reaches no task, so it takes no headers");
     if (strcmp(r->redirect, r->name) == 0)

@@ -52,6 +52,8 @@ struct sw_route {
     bool sticky;
     char redirect[SW_ROUTE_NAME_MAX + 1]; /* canonical HOST[/PATH], or "" */
     char auth[SW_ROUTE_AUTH_MAX + 1];
+    char check[SW_ROUTE_PATH_MAX + 1]; /* the target of a deploy's request; "": the route's path */
+    bool is_unchecked;                 /* check=off */
     struct sw_prefix allow[SW_ROUTE_ALLOW_MAX];
     size_t n_allow;
     struct sw_route_header headers[SW_ROUTE_HEADERS_MAX];

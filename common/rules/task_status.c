@@ -38,6 +38,8 @@ static const struct sw_reason_info reasons[] = {
     ROW(FILES_CHANGING, "files-changing", SW_WAIT_PLANNED, false),
     ROW(FILES_IN_USE, "files-in-use", SW_WAIT_PLANNED, false),
     ROW(AWAITS_CLIENT, "awaits-client", SW_WAIT_PLANNED, false),
+    ROW(NOT_ANSWERING, "not-answering", SW_WAIT_PLANNED, false),
+    ROW(WRONG_ANSWER, "wrong-answer", SW_WAIT_UNPLANNED, false),
 };
 
 const struct sw_reason_info *sw_reason_info(uint32_t reason)

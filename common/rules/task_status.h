@@ -62,6 +62,11 @@ enum sw_task_reason {
     SW_REASON_FILES_IN_USE = 28,
 
     SW_REASON_AWAITS_CLIENT = 29, /* a one-off task is prepared, and its client may connect */
+
+    /* It listens, but does not answer as its predecessor did (Task.expectation), and stays STARTING. */
+    SW_REASON_NOT_ANSWERING = 40, /* as in a slow start */
+    SW_REASON_WRONG_ANSWER =
+        41, /* it has answered 500 for SW_ANSWER_LASTS_NS, so its release is broken */
 };
 
 /* The bits of UpdateStatus.reason, which are stored too. */
@@ -97,5 +102,6 @@ bool sw_reason_is_dependency(uint32_t reason);
 
 #define SW_TASK_PROBE_OUTPUT_MAX 512 /* bytes of TaskProbe.output */
 #define SW_TASK_LISTENING_MAX    32  /* ports in TaskStatus.listening */
+#define SW_TASK_ANSWERS_MAX      16  /* entries in TaskStatus.answers */
 
 #endif

@@ -6,6 +6,9 @@
 
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/rules/service/project_labels.h"
+#include "common/rules/settings/settings.h"
+#include "manager/view/view.h"
 #include "proto/pb.h"
 
 #define DEFAULT_STOP_GRACE_NS (10 * SW_NS_PER_S)
@@ -57,4 +60,19 @@ int64_t status_stop_grace_ns(const Swarm__V1__ContainerSpec *c)
     if (c == NULL || c->stop_grace_ns == NULL)
         return DEFAULT_STOP_GRACE_NS;
     return SW_MAX(c->stop_grace_ns->value, 0);
+}
+
+bool status_watches_ports(const Swarm__V1__Annotations *service)
+{
+    const char *value = view_label(service, SW_LABEL_LISTEN_TIMEOUT);
+
+    return value != nullptr && sw_setting_value(SW_LABEL_LISTEN_TIMEOUT, value) > 0;
+}
+
+int64_t status_longest_stop_ns(const Swarm__V1__Annotations *service,
+                               const Swarm__V1__ContainerSpec *c)
+{
+    const int64_t grace_ns = status_stop_grace_ns(c);
+
+    return status_watches_ports(service) && grace_ns < INT64_MAX / 4 ? 2 * grace_ns : grace_ns;
 }

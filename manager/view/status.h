@@ -31,5 +31,12 @@ bool status_wanted(const Swarm__V1__Task *t);
 /** status_stop_grace_ns() - how long a task may go on running after it has been told to stop.
  * @c: borrowed; NULL gives the default. Source: SwarmKit api/defaults/service.go. */
 int64_t status_stop_grace_ns(const Swarm__V1__ContainerSpec *c);
+/** status_longest_stop_ns() - that time, and the grace period of the requests that are in progress before the stop signal.
+ * @service: the annotations of the task's service; may be NULL. */
+int64_t status_longest_stop_ns(const Swarm__V1__Annotations *service,
+                               const Swarm__V1__ContainerSpec *c);
+/** status_watches_ports() - true if @service, which may be NULL, has SW_LABEL_LISTEN_TIMEOUT. Its tasks are then checked
+ * before they get connections, and finish their requests before the stop signal. */
+bool status_watches_ports(const Swarm__V1__Annotations *service);
 
 #endif

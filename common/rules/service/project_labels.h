@@ -30,6 +30,8 @@ bool sw_files_owner_parse(const char *text, uint32_t *uid, uint32_t *gid);
 
 /* How long a task without a health check may take to listen on the ports of the one that it replaces. */
 #define SW_LABEL_LISTEN_TIMEOUT "swarm.listen-timeout"
+/* The TCP ports of the key "expose", separated by commas. Each may be a range such as 8000-8010. */
+#define SW_LABEL_EXPOSE "swarm.expose"
 
 /* What the image of a built service was made from; see cli/deploy/build/reuse.c. */
 #define SW_LABEL_BUILD "swarm.build"

@@ -175,6 +175,8 @@
     LABEL("swarm.listen-timeout", DURATION, "0s", \
           "How long a new task may take to listen on the ports of the old one", \
           SERVICE, SECONDS(0, 300)) \
+    LABEL("swarm.expose", LIST, NULL,                                                              \
+          "Ports on which a new task must accept connections if the old one did", SERVICE)         \
     LABEL("swarm.own-image", BOOL, "false",                                                        \
           "The image is the project's own, so a rollback may take it back on written data", SERVICE) \
     LABEL("swarm.userns", CHOICE, NULL,                                                            \
