@@ -12,6 +12,7 @@ foreach(dir view
             dispatcher
             migrate
             status/problems status/alerts status/why status/visualizer
+            stack
             api/control api api/metrics
             daemon)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})

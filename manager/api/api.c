@@ -17,15 +17,16 @@
 #include "manager/api/response_watch.h"
 #include "manager/api/service/zones.h"
 #include "manager/api/stack/describe.h"
-#include "manager/api/stack/judge.h"
 #include "manager/api/stack/routes.h"
 #include "manager/api/stack/watch.h"
+#include "manager/stack/judge.h"
 #include "manager/status/why/why.h"
 #include "proto/pb.h"
 
 struct api *api_new(const struct api_options *o)
 {
     struct api *a = sw_calloc(1, sizeof(*a));
+    struct stack_judge_source source;
 
     a->o = *o;
     a->control = o->control;
@@ -35,7 +36,8 @@ struct api *api_new(const struct api_options *o)
     sw_list_init(&a->stack_watches);
     sw_list_init(&a->stack_requests);
     sw_list_init(&a->response_watches);
-    a->judge = stack_judge_new(a);
+    source = stack_watch_source(a);
+    a->judge = stack_judge_new(&source);
     api_logs_init(a);
     a->task_json = task_json_new(a->view);
     a->events = api_events_new(a->view);

@@ -1,13 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * manager_loops.c - the table of the leader's loops. manager/leader/README.md says how to add one. */
-#include "manager/api/stack/loop.h"
 #include "manager/backup/scheduled/volume_restores.h"
 #include "manager/daemon/manager_priv.h"
-
-static void *stacks_new(void *manager, struct leader_loop *loop)
-{
-    return stack_loop_new(&((struct manager *)manager)->api, loop);
-}
 
 /* Each row needs a case in tests/sim/system/loops.c. "certificates" must start before "routes",
  * which tells it the hosts. */
@@ -21,7 +15,9 @@ static const struct leader_loop_row loops[] = {
     { "alerts", &alerts_loop_ops, manager_alerts_new },
     { "addresses", &address_loop_ops, address_loop_new },
     { "observed", &observed_loop_ops, observed_loop_new },
-    { "stacks", &stack_loop_ops, stacks_new },
+    { "stacks", &stack_loop_ops, stack_loops_new },
+    { "conversions", &stack_converter_ops, stack_loops_new },
+    { "stack-items", &stack_collector_ops, stack_loops_new },
     { "claims", &claims_loop_ops, claims_loop_new },
 };
 

@@ -261,6 +261,8 @@ struct runner *manager_migration_new(struct manager *m);
 /* address_loop.c, observed_loop.c */
 
 extern const struct leader_loop_ops address_loop_ops, observed_loop_ops;
+extern const struct leader_loop_ops stack_loop_ops, stack_converter_ops, stack_collector_ops;
+void *stack_loops_new(void *manager, struct leader_loop *loop);
 extern const struct leader_loop_ops claims_loop_ops;
 void *claims_loop_new(void *manager, struct leader_loop *loop);
 void *address_loop_new(void *manager, struct leader_loop *loop);

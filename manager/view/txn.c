@@ -38,6 +38,11 @@ struct txn *txn_new(uint64_t first_key, int64_t now_ns, const struct txn_random 
     return x;
 }
 
+struct txn *txn_new_trial(const struct txn *x)
+{
+    return txn_new(x->next_key, (int64_t)x->now_ns, x->rnd);
+}
+
 void txn_free(struct txn *x)
 {
     if (x == NULL)

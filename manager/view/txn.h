@@ -33,6 +33,8 @@ struct txn; /* opaque */
  * @rnd:       borrowed
  */
 struct txn *txn_new(uint64_t first_key, int64_t now_ns, const struct txn_random *rnd);
+/** txn_new_trial() - an empty collection that continues @x, for changes that may have to be discarded. */
+struct txn *txn_new_trial(const struct txn *x);
 void txn_free(struct txn *x);
 
 uint64_t txn_next_key(const struct txn *x); /* the leader's counter afterwards */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "manager/api/stack/request.h"
-#include "manager/api/stack/steps.h"
+#include "manager/stack/steps.h"
 #include "proto/pb.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -65,9 +65,11 @@ static bool is_accepted(struct stack_request *r)
 
 static void apply(struct control *c)
 {
+    const struct stack_writes writes = control_stack_writes(c);
+
     while (stack_find(c->view, "s")->attempt->phase == STACK_PHASE(APPLYING)) {
-        struct stack_step x = { c, c->view, "s", pb_clone(stack_find(c->view, "s")), begin(c->view),
-                                1, 2 };
+        struct stack_step x = { &writes,        c->view, "s", pb_clone(stack_find(c->view, "s")),
+                                begin(c->view), 1,       2 };
         const char *service;
         struct sw_err err;
 

@@ -47,8 +47,8 @@ LAYERS = {
 SUBJECTS = {
     "agent": ["main.c", "daemon", "api", "build", "cluster", "https", "storage", "container", "image", "volume", "net",
               "sandbox", "base"],
-    "manager": ["main.c", "daemon", "api", "status", "migrate", "dispatcher", "backup", "https", "trust", "leader",
-                "state", "storage", "service", "volume", "view"],
+    "manager": ["main.c", "daemon", "api", "stack", "status", "migrate", "dispatcher", "backup", "https", "trust",
+                "leader", "state", "storage", "service", "volume", "view"],
 }
 PURE = """
     agent/cluster/task agent/container/spec agent/daemon/dockerd agent/https/proxy/model
@@ -59,7 +59,7 @@ PURE = """
     manager/backup/cluster_restore manager/backup/data_places manager/backup/scheduled/policy
     manager/backup/volume_restore manager/https/certs
     manager/https/policy manager/migrate manager/service manager/status/alerts/policy manager/status/problems
-    manager/storage manager/view manager/volume""".split()
+    manager/stack manager/storage manager/view manager/volume""".split()
 NOT_PURE = re.compile(r"uv\.h|uv/|sqlite3\.h|raft\.h|raft/|curl/|microhttpd\.h|time\.h|sys/time\.h|"
                       r"sys/socket\.h|sys/timerfd\.h|sys/epoll\.h|poll\.h|pthread\.h|netdb\.h|unistd\.h|"
                       r"fcntl\.h|sys/stat\.h")

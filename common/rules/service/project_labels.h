@@ -35,7 +35,7 @@ bool sw_files_owner_parse(const char *text, uint32_t *uid, uint32_t *gid);
 
 /* What the image of a built service was made from; see cli/deploy/build/reuse.c. */
 #define SW_LABEL_BUILD "swarm.build"
-/* The image is the project's own, although no deploy has built it; see manager/api/stack/downgrade.h. */
+/* The image is the project's own, although no deploy has built it; see manager/stack/downgrade.h. */
 #define SW_LABEL_OWN_IMAGE "swarm.own-image"
 /* The digest that the image's tag had in the cluster when a deploy took the registry's image instead. */
 #define SW_LABEL_SKIPPED_IMAGE "swarm.skipped-image"

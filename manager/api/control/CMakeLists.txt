@@ -1,3 +1,3 @@
 swarm_library(manager_control SUBDIRS https replicated
     USES swarm_base swarm_rules swarm_template swarm_log swarm_proto swarm_crypto manager_view manager_autoscaler manager_exclusive
-    manager_alerts manager_allocator manager_ca manager_https_policy manager_certs manager_leader manager_scheduler manager_volume_move manager_volume_replicator manager_volume_restore manager_volume_use manager_data_check)
+    manager_alerts manager_allocator manager_ca manager_https_policy manager_certs manager_leader manager_scheduler manager_volume_move manager_volume_replicator manager_volume_restore manager_volume_use manager_data_check manager_stack)

@@ -9,6 +9,8 @@
 
 #include "common/base/strs.h"
 #include "manager/api/control/control.h"
+#include "manager/stack/writes.h"
+#include "manager/view/stack/unbind.h"
 
 #define CONTROL_STOPPED_JOB_TEXT                                                                   \
     "service %s is stopped, and a job without a schedule runs at once: start it before removing "  \
@@ -21,45 +23,19 @@ enum control_outcome { CONTROL_KEPT, CONTROL_CREATED, CONTROL_UPDATED, CONTROL_N
 [[nodiscard]] int control_network_put(struct control *c, struct txn *x,
                                       const Swarm__V1__NetworkSpec *spec, struct sw_err *err);
 
-struct control_file {
-    enum view_kind kind; /* VIEW_SECRET or VIEW_CONFIG */
-    const void *spec;    /* without data */
-    ProtobufCBinaryData data;
-    const char *author;
-};
 /** control_data_put() - create or update a secret or config. Of the services that use it, only those of other
  * stacks are updated. Return: a control_outcome; the errors of control_data_update(). */
-[[nodiscard]] int control_data_put(struct control *c, struct txn *x,
-                                   const struct control_file *file, struct sw_err *err);
+[[nodiscard]] int control_data_put(struct control *c, struct txn *x, const struct stack_file *file,
+                                   struct sw_err *err);
 
-struct control_put {
-    struct control_origin by;
-    enum {
-        CONTROL_PUT_DEPLOY, /* as an update: a job runs again, and a failed update is tried again */
-        CONTROL_PUT_RESTORE, /* as a rollback, and only if something differs */
-        CONTROL_PUT_KEEP,    /* as an update, and only if something differs */
-    } mode;
-    bool keeps_replicas; /* of an existing service */
-    bool restarts;       /* replace its tasks in any case */
-    bool is_step;        /* others wait for it to complete */
-    bool runs;           /* a step: run it in any case, unless it is running */
-    bool skips;          /* a step or a job: set Service.skipped_version */
-
-    /* Results. */
-    const Swarm__V1__Service
-        *service; /* as it will be; borrowed from the transaction or the view */
-    bool is_changed, replaces_tasks;
-};
 /** control_service_put() - create or update a service. Ports are not compared with those of its own stack.
- * @spec: after control_service_prepare() and control_service_unbind()
+ * @spec: after control_service_prepare() and stack_unbind()
  * Return: 0; the errors of control_service_create(). */
 [[nodiscard]] int control_service_put(struct control *c, struct txn *x,
-                                      const Swarm__V1__ServiceSpec *spec, struct control_put *p,
+                                      const Swarm__V1__ServiceSpec *spec, struct stack_put *p,
                                       struct sw_err *err);
 /** control_service_has_ended() - true if a deploy of @next, unless it is a step, replaces the tasks of @s because one has ended. */
 bool control_service_has_ended(const struct view_service *s, const Swarm__V1__ServiceSpec *next);
-/** control_service_unbind() - make @spec refer to networks, secrets and configs only by name. */
-void control_service_unbind(const struct view *v, Swarm__V1__ServiceSpec *spec);
 /** control_service_bind() - give the secrets and configs of @spec the IDs that belong to their names. */
 void control_service_bind(const struct view *v, Swarm__V1__ServiceSpec *spec);
 
@@ -78,7 +54,8 @@ void control_service_check_references(const struct view *v, const Swarm__V1__Ser
  * @want and @stack may be NULL. Return: 0; SW_E_INVALID. */
 [[nodiscard]] int control_check_ports(struct control *c, const Swarm__V1__EndpointSpec *want,
                                       uint64_t self, const char *stack, struct sw_err *err);
-/** control_ports_clash() - true if two services cannot have these ports. */
-bool control_ports_clash(const Swarm__V1__PortConfig *a, const Swarm__V1__PortConfig *b);
+
+/** control_stack_writes() - these functions, for the loops of manager/stack. @c is borrowed by the result. */
+struct stack_writes control_stack_writes(struct control *c);
 
 #endif

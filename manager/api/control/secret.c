@@ -175,7 +175,7 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     return rotate_content(c->view, o, u, x, err);
 }
 
-int control_data_put(struct control *c, struct txn *x, const struct control_file *file,
+int control_data_put(struct control *c, struct txn *x, const struct stack_file *file,
                      struct sw_err *err)
 {
     const enum view_kind kind = file->kind;

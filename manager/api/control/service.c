@@ -34,6 +34,7 @@
 #include "manager/view/rollout.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/stack/port_handover.h"
 #include "manager/view/stack/stack.h"
 #include "manager/view/update/attempt.h"
 #include "manager/view/update/creation.h"
@@ -129,12 +130,9 @@ static int resolve_secrets(struct control *c, Swarm__V1__ContainerSpec *s, struc
 static const char *ingress_clash(const Swarm__V1__PortConfig *want,
                                  const Swarm__V1__PortConfig *have)
 {
-    if (want->published == 0 || want->published != have->published ||
-        want->protocol != have->protocol || !sw_host_ip_text_overlap(want->host_ip, have->host_ip))
+    if (!stack_ports_clash(want, have))
         return NULL;
-    if (have->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS)
-        return "an ingress";
-    return want->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS ? "a host-published" : NULL;
+    return have->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS ? "an ingress" : "a host-published";
 }
 
 static int check_port_of(const Swarm__V1__PortConfig *want, const struct view_object *other,
@@ -216,11 +214,6 @@ static int check_own_ports(const struct control *c, const Swarm__V1__EndpointSpe
                               want->ports[i]->published, use);
     }
     return 0;
-}
-
-bool control_ports_clash(const Swarm__V1__PortConfig *a, const Swarm__V1__PortConfig *b)
-{
-    return ingress_clash(a, b) != NULL;
 }
 
 int control_check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, uint64_t self,

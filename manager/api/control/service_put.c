@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "common/project/mount.h"
-#include "common/rules/predefined.h"
 #include "manager/api/control/label_settings.h"
 #include "manager/api/control/put.h"
 #include "manager/api/control/replicated/volume.h"
@@ -25,49 +24,7 @@
 #include "manager/volume/rename.h"
 #include "proto/pb.h"
 
-#define SHORT_ID_CHARS 12
-
 /* ---- references ------------------------------------------------------------------------------ */
-
-/* A short name such as "db" can be the beginning of the ID of an unrelated network. */
-static const struct view_object *find_network(const struct view *v, const char *target)
-{
-    const struct sw_predefined *own = sw_predefined_find(target);
-    struct view_object *o = view_by_name(v, VIEW_NETWORK, own != NULL ? own->name : target);
-    struct sw_err ignored;
-
-    if (o == NULL && strlen(target) >= SHORT_ID_CHARS)
-        (void)view_find(v, VIEW_NETWORK, target, &o, &ignored);
-    return o;
-}
-
-void control_service_unbind(const struct view *v, Swarm__V1__ServiceSpec *spec)
-{
-    Swarm__V1__TaskSpec *t = spec->task;
-
-    t->force_update = 0;
-    for (size_t i = 0; i < t->n_networks; i++) {
-        const struct view_object *o = find_network(v, t->networks[i]->target);
-
-        t->networks[i]->network = 0;
-        if (o != NULL)
-            pb_set_string(&t->networks[i]->target, view_annotations(VIEW_NETWORK, o->msg)->name);
-    }
-    for (size_t i = 0; i < t->container->n_secrets; i++) {
-        Swarm__V1__SecretReference *r = t->container->secrets[i];
-
-        pb_set_string(&r->id, "");
-        pb_free(sw_steal(r->revision));
-        r->key = 0;
-    }
-    for (size_t i = 0; i < t->container->n_configs; i++) {
-        Swarm__V1__ConfigReference *r = t->container->configs[i];
-
-        pb_set_string(&r->id, "");
-        pb_free(sw_steal(r->revision));
-        r->key = 0;
-    }
-}
 
 /* A missing object gets an ID all the same, so that validation accepts the reference. */
 static const char *id_of(const struct view *v, enum view_kind kind, const char *name)
@@ -114,7 +71,7 @@ void control_service_check_references(const struct view *v, const Swarm__V1__Ser
 
     for (size_t i = 0; i < spec->task->n_networks; i++) {
         const char *name = spec->task->networks[i]->target;
-        const struct view_object *o = find_network(v, name);
+        const struct view_object *o = stack_find_network(v, name);
 
         spec->task->networks[i]->network = o != NULL ? o->key : 0;
         if (o == NULL && !m->is_pending(m->arg, VIEW_NETWORK, name))
@@ -189,7 +146,7 @@ bool control_service_has_ended(const struct view_service *s, const Swarm__V1__Se
 
 /* Return: true if the only change is that ended replicas are started again, as "compose up" does with their containers. */
 static bool complete_update(const struct view *v, const struct view_service *s,
-                            Swarm__V1__ServiceSpec *next, struct control_put *p)
+                            Swarm__V1__ServiceSpec *next, struct stack_put *p)
 {
     const Swarm__V1__ServiceSpec *was = s->s->spec;
 
@@ -198,7 +155,7 @@ static bool complete_update(const struct view *v, const struct view_service *s,
     autoscale_keep_count(was, next);
     if (next->registry_auth[0] == '\0')
         pb_set_string(&next->registry_auth, was->registry_auth);
-    if ((p->runs ? !mode_is_job(next) : p->mode == CONTROL_PUT_RESTORE && !p->skips) &&
+    if ((p->runs ? !mode_is_job(next) : p->mode == STACK_PUT_RESTORE && !p->skips) &&
         match_earlier_tasks(v, s, next))
         return false;
     take_counters(v, was->task, next->task);
@@ -209,14 +166,14 @@ static bool complete_update(const struct view *v, const struct view_service *s,
         next->task->force_update++;
         return false;
     }
-    if (p->mode != CONTROL_PUT_DEPLOY || p->is_step || !control_service_has_ended(s, next))
+    if (p->mode != STACK_PUT_DEPLOY || p->is_step || !control_service_has_ended(s, next))
         return false;
     next->task->force_update++;
     return true;
 }
 
 static bool is_settled(const struct view_service *vs, const Swarm__V1__ServiceSpec *next,
-                       const struct control_put *p)
+                       const struct stack_put *p)
 {
     const Swarm__V1__Service *s = vs->s;
 
@@ -224,31 +181,31 @@ static bool is_settled(const struct view_service *vs, const Swarm__V1__ServiceSp
         return false;
     if (p->is_step && mode_is_job(next) && !p->skips && s->skipped_version != s->spec_version &&
         stack_service_runs(vs))
-        return true;                   /* a new run would end this one */
-    if (p->mode == CONTROL_PUT_DEPLOY) /* a repeated update changes nothing more */
+        return true;                 /* a new run would end this one */
+    if (p->mode == STACK_PUT_DEPLOY) /* a repeated update changes nothing more */
         return s->repeated_version == s->spec_version && s->skipped_version != s->spec_version &&
                s->update_status == NULL && (s->job_status == NULL || s->cron != NULL);
     if (p->skips) /* an unchanged job goes on, but a step must neither be retried nor hold others back */
         return !p->is_step || s->skipped_version == s->spec_version;
-    return p->mode == CONTROL_PUT_KEEP || !update_attempt_has_failed(s);
+    return p->mode == STACK_PUT_KEEP || !update_attempt_has_failed(s);
 }
 
 static int update(struct control *c, struct txn *x, const struct view_service *s,
-                  Swarm__V1__ServiceSpec **next, struct control_put *p, struct sw_err *err)
+                  Swarm__V1__ServiceSpec **next, struct stack_put *p, struct sw_err *err)
 {
     Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
-    const struct rename_file file = { .dropped = p->by.dropped };
+    const struct rename_file file = { .dropped = p->dropped };
     const bool is_restart = complete_update(c->view, s, *next, p);
     Swarm__V1__Service *edit;
 
     p->service = s->s;
     if (is_settled(s, *next, p)) {
         /* A running step is not repeated, but the deploy confirms it if a rollback has started it. */
-        if (p->mode == CONTROL_PUT_DEPLOY && s->s->repeated_version != s->s->spec_version) {
+        if (p->mode == STACK_PUT_DEPLOY && s->s->repeated_version != s->s->spec_version) {
             p->service = edit = txn_edit_service(x, s);
             edit->repeated_version = edit->spec_version;
         }
-        if (p->mode == CONTROL_PUT_DEPLOY && s->s->n_renamed_from > 0) {
+        if (p->mode == STACK_PUT_DEPLOY && s->s->n_renamed_from > 0) {
             p->service = edit = txn_edit_service(x, s);
             rename_continue(c->view, edit, s->s, file);
         }
@@ -257,10 +214,10 @@ static int update(struct control *c, struct txn *x, const struct view_service *s
     /* The tasks of the version that is left must not count if that is deployed again. */
     if (p->skips && !mode_is_job(*next))
         (*next)->task->force_update++;
-    change.action = p->mode == CONTROL_PUT_RESTORE && (p->skips || !pb_equal(s->s->spec, *next))
+    change.action = p->mode == STACK_PUT_RESTORE && (p->skips || !pb_equal(s->s->spec, *next))
                         ? SPEC_ACTION(ROLLBACK)
                         : SPEC_ACTION(UPDATE);
-    change.author = (char *)(uintptr_t)p->by.author;
+    change.author = (char *)(uintptr_t)p->author;
     p->service = edit = control_respecify(x, s, sw_steal(*next), &change);
     if (is_restart)
         edit->restarts = s->s->restarts + 1;
@@ -274,7 +231,7 @@ static int update(struct control *c, struct txn *x, const struct view_service *s
 }
 
 int control_service_put(struct control *c, struct txn *x, const Swarm__V1__ServiceSpec *spec,
-                        struct control_put *p, struct sw_err *err)
+                        struct stack_put *p, struct sw_err *err)
 {
     const struct view_service *s = view_service_by_name(c->view, spec->annotations->name);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = pb_clone(spec);
@@ -290,7 +247,7 @@ int control_service_put(struct control *c, struct txn *x, const Swarm__V1__Servi
     label_settings_find_cycles(c->view, spec, s != NULL ? s->s->spec : NULL, &cycles);
     if (cycles.len > 0)
         return sw_err_set(err, SW_E_INVALID, "%s", sw_buf_str(&cycles));
-    if (s != NULL && p->mode == CONTROL_PUT_RESTORE) {
+    if (s != NULL && p->mode == STACK_PUT_RESTORE) {
         closed_ports_roll_back(next, s->s->spec);
         control_replicated_keep_drivers(next, s->s->spec);
     }
@@ -302,7 +259,9 @@ int control_service_put(struct control *c, struct txn *x, const Swarm__V1__Servi
     if (s != NULL)
         return update(c, x, s, &next, p, err);
     rotate_to_newest(c->view, NULL, next->task);
-    p->service = created = control_new_service(c->view, sw_steal(next), &p->by);
+    p->service = created =
+        control_new_service(c->view, sw_steal(next),
+                            &(struct control_origin){ .author = p->author, .dropped = p->dropped });
     p->is_changed = p->replaces_tasks = true;
     if (p->skips)
         control_skip_run(created, NULL);

@@ -234,7 +234,7 @@ static int check_content(const struct sw_template *t, const char *driver, Protob
 }
 
 /* Checks the secret or config @file against the service @spec. */
-static int check_file(const struct control_file *file, const Swarm__V1__ServiceSpec *spec,
+static int check_file(const struct stack_file *file, const Swarm__V1__ServiceSpec *spec,
                       struct sw_err *err)
 {
     struct sw_template t = values_of(spec);
@@ -258,9 +258,9 @@ void templates_warn(const struct view *v, const struct sw_map *pending,
         const char *name = is_secret ? c->secrets[i]->name : c->configs[i - c->n_secrets]->name;
         const struct view_object *o =
             view_by_id(v, kind, is_secret ? c->secrets[i]->id : c->configs[i - c->n_secrets]->id);
-        const struct control_file *file =
+        const struct stack_file *file =
             pending != NULL ? sw_strmap_get(&pending[kind], name) : NULL;
-        struct control_file stored = { .kind = kind };
+        struct stack_file stored = { .kind = kind };
         struct sw_err why;
 
         if (file == NULL && o != NULL) {

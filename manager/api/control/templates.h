@@ -19,7 +19,7 @@
 
 /** templates_warn() - append to @out a text for the first secret or config of @spec whose newest
  * content cannot be expanded for that service. The references need not be resolved.
- * @pending: for each view_kind, name -> the struct control_file that the same deploy stores; or NULL. */
+ * @pending: for each view_kind, name -> the struct stack_file that the same deploy stores; or NULL. */
 void templates_warn(const struct view *v, const struct sw_map *pending,
                     const Swarm__V1__ServiceSpec *spec, struct sw_strs *out);
 

@@ -11,11 +11,12 @@
 #include "manager/api/service/warnings.h"
 #include "manager/api/stack/replicate.h"
 #include "manager/api/stack/request.h"
-#include "manager/api/stack/steps.h"
+#include "manager/stack/steps.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/predicates.h"
 #include "manager/view/revision.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/stack/port_handover.h"
 #include "proto/pb.h"
 
 static const char *const actions[] = { [CONTROL_KEPT] = "keep",
@@ -67,7 +68,7 @@ static int check_network(struct stack_request *r, size_t at, struct sw_err *why)
     return outcome;
 }
 
-static void plan_file(struct stack_request *r, const struct control_file *f, int outcome)
+static void plan_file(struct stack_request *r, const struct stack_file *f, int outcome)
 {
     json_t *entry = plan_entry(r, f->kind, stack_file_name(f), actions[outcome]);
     const struct view_object *o = view_by_name(r->a->view, f->kind, stack_file_name(f));
@@ -96,7 +97,7 @@ void stack_check_objects(struct stack_request *r)
     }
     r->files = sw_calloc(d->files.n + 1, sizeof(*r->files));
     for (size_t i = 0; i < d->files.n; i++) {
-        const struct control_file f = stack_file_of(d->files.v[i], d->contents.v[i]);
+        const struct stack_file f = stack_file_of(d->files.v[i], d->contents.v[i]);
         struct txn *unused = txn_new(view_next_key(r->a->view), sw_now_ns(), proposer_random());
         const int outcome = control_data_put(r->a->control, unused, &f, &why);
 
@@ -217,7 +218,7 @@ static bool rollback_changes(const struct stack_request *r, const struct view_se
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *now = pb_clone(s->s->spec);
 
-    control_service_unbind(r->a->view, now);
+    stack_unbind(r->a->view, now);
     return stack_fingerprint(now, item->keeps_replicas) !=
            stack_fingerprint(item->spec, item->keeps_replicas);
 }
@@ -315,7 +316,7 @@ void stack_check_service(struct stack_request *r, Swarm__V1__StackService *item,
     if (control_check_ports(r->a->control, item->spec->endpoint, s != NULL ? s->o->key : 0, r->name,
                             &why) < 0)
         refuse(&subject, VIEW_SERVICE, NULL, why.msg);
-    control_service_unbind(r->a->view, item->spec);
+    stack_unbind(r->a->view, item->spec);
     stack_claims_describe(r, item->spec, entry);
     if ((s == nullptr || s->s->spec->mode_case == item->spec->mode_case) &&
         check_size(r, s, item, &why) < 0)
@@ -345,7 +346,7 @@ static void check_ports_of(struct stack_request *r, const Swarm__V1__ServiceSpec
         sw_map_set(used, key, use);
         for (const struct port_use *other = use->next; p->published != 0 && other != NULL;
              other = other->next) {
-            if (other->service == name || !control_ports_clash(p, other->port))
+            if (other->service == name || !stack_ports_clash(p, other->port))
                 continue;
             (void)sw_err_set(&why, SW_E_INVALID, "port '%u' is already in use by service '%s'",
                              p->published, other->service);

@@ -251,7 +251,7 @@ static int pass_secret(struct control *c, const struct claims_decision *d, size_
         /* The deploy marks it as generated, and keeps its content. */
         annotations.name = d->secrets.v[i + 1];
         spec.annotations = &annotations;
-        return control_data_put(c, x, &(struct control_file){ VIEW_SECRET, &spec, data, "" }, err);
+        return control_data_put(c, x, &(struct stack_file){ VIEW_SECRET, &spec, data, "" }, err);
     }
     if (has->data.len == data.len &&
         (data.len == 0 || memcmp(has->data.data, data.data, data.len) == 0))

@@ -7,10 +7,10 @@
 #include "common/json/member.h"
 #include "manager/api/stack/known_images.h"
 #include "manager/api/stack/project.h"
-#include "manager/api/stack/removed.h"
 #include "manager/api/stack/replicate.h"
 #include "manager/api/stack/request.h"
-#include "manager/api/stack/steps.h"
+#include "manager/stack/removed.h"
+#include "manager/stack/steps.h"
 #include "proto/pb.h"
 
 #define FOLDERS_MAX 8

@@ -50,7 +50,7 @@ struct data_copy *stack_copy_begin(struct stack_request *r)
     const char *source = sw_json_text(r->body, "DataFrom");
 
     for (size_t i = 0; *source != '\0' && i < r->draft.files.n; i++) {
-        const struct control_file *f = &r->files[i];
+        const struct stack_file *f = &r->files[i];
 
         if (f->kind == VIEW_SECRET && ((const Swarm__V1__SecretSpec *)f->spec)->generator != NULL)
             sw_strs_add(&r->generated, stack_file_name(f));

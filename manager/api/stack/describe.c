@@ -5,11 +5,11 @@
 
 #include "common/json/codec.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/stack/judge.h"
 #include "manager/api/stack/modified.h"
-#include "manager/api/stack/removed.h"
 #include "manager/api/stack/replicate.h"
 #include "manager/api/stack/watch.h"
+#include "manager/stack/judge.h"
+#include "manager/stack/removed.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/text.h"
 #include "manager/view/stack/stack.h"

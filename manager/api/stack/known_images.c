@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "manager/api/stack/downgrade.h"
+#include "manager/stack/downgrade.h"
 #include "manager/storage/check/check.h"
 #include "proto/pb.h"
 

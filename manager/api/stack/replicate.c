@@ -5,10 +5,10 @@
 
 #include "common/rules/label.h"
 #include "manager/api/control/replicated/volume.h"
-#include "manager/api/stack/conversions.h"
 #include "manager/api/stack/describe.h"
 #include "manager/api/status/sections.h"
-#include "manager/leader/runner.h"
+#include "manager/stack/conversions.h"
+#include "manager/stack/converter.h"
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/slot_mount.h"
@@ -18,20 +18,11 @@
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
-#define WORKING_MS 500
-#define BLOCKED_MS 5000
-
 /* For sw_free(). */
 static char *describe_obstacle(const struct conversion *c)
 {
     return sw_asprintf("%s %s cannot be %s: %s", folder_noun(c->name), c->name,
                        c->action == CONVERSION_REVERT ? "made local" : "replicated", c->obstacle);
-}
-
-/* The replicator copies the files, or cancels that if it keeps failing. */
-static bool is_being_copied(const Swarm__V1__ReplicatedVolume *record)
-{
-    return record != NULL && (record->conversion_requested || record->to_local != 0);
 }
 
 /* ---- a request ------------------------------------------------------------------------------- */
@@ -58,7 +49,9 @@ static void plan_request(struct stack_request *r, struct conversions *p)
     const struct stack_draft *d = &r->draft;
 
     *p = (struct conversions){
-        .a = r->a,
+        .view = r->a->view,
+        .replicator = r->a->o.replicator,
+        .now_ns = sw_now_ns(),
         .stack = r->name,
         .setting = setting_of(r),
         .has_failed = option_of(r) == NULL && s != NULL && s->replication_error[0] != '\0',
@@ -164,12 +157,6 @@ void stack_replicate_check(struct stack_request *r)
     }
 }
 
-static void clear_sources(Swarm__V1__Stack *s)
-{
-    while (s->n_replicated_sources > 0)
-        sw_free(s->replicated_sources[--s->n_replicated_sources]);
-}
-
 void stack_replicate_commit(struct stack_request *r, Swarm__V1__Stack *s, struct txn *x)
 {
     SW_CLEANUP(conversions_fini) struct conversions p = { 0 };
@@ -178,7 +165,7 @@ void stack_replicate_commit(struct stack_request *r, Swarm__V1__Stack *s, struct
     s->replication = p.setting;
     if (!p.has_failed || p.setting == STACK_REPLICATION(OFF))
         pb_set_string(&s->replication_error, "");
-    clear_sources(s);
+    stack_clear_replicated_sources(s);
     for (size_t i = 0; i < p.n; i++) {
         const struct conversion *c = p.v[i];
 
@@ -189,134 +176,6 @@ void stack_replicate_commit(struct stack_request *r, Swarm__V1__Stack *s, struct
                                      : c->obstacle == NULL && conversions_delay(&p, c) == NULL))
             pb_add(&s->n_replicated_sources, &s->replicated_sources, sw_strdup(c->mount->source));
     }
-}
-
-/* ---- the loop -------------------------------------------------------------------------------- */
-
-/* Each further attempt would stop the services again, so only the next deploy with the option makes one. */
-static void record_failure(struct stack_step *x, const char *volume, const char *why)
-{
-    SW_CLEANUP(sw_free_ptr) char *text = sw_asprintf("volume %s: %s", volume, why);
-
-    pb_set_string(&x->stack->replication_error, text);
-    clear_sources(x->stack);
-}
-
-/* Adds the conversion of @first, and of those in its group that have the same action, to @x. */
-static int convert_group(const struct conversions *p, const struct conversion *first, struct txn *x,
-                         struct sw_err *err)
-{
-    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
-    const bool to_local = first->action == CONVERSION_REVERT;
-
-    for (size_t i = 0; i < p->n; i++) {
-        const struct conversion *c = p->v[i];
-        const bool is_declared = c->mount != NULL && !slot_mount_is_added(c->mount);
-        Swarm__V1__Annotations volume = SWARM__V1__ANNOTATIONS__INIT;
-        Swarm__V1__Label label = SWARM__V1__LABEL__INIT, *labels[] = { &label };
-
-        if (c->group != first->group || c->action != first->action)
-            continue;
-        label.key = (char *)(uintptr_t)SW_LABEL_STACK;
-        label.value = (char *)(uintptr_t)p->stack;
-        volume.name = (char *)(uintptr_t)c->name;
-        volume.labels = is_declared ? c->mount->volume_labels : labels;
-        volume.n_labels = is_declared ? c->mount->n_volume_labels : SW_ARRAY_LEN(labels);
-        if (replicator_request(p->a->o.replicator,
-                               &(struct replicator_request){
-                                   .action = to_local ? REPLICATOR_TO_LOCAL : REPLICATOR_FROM_LOCAL,
-                                   .volume = &volume },
-                               x, err) < 0)
-            return err->code;
-        sw_strs_add(&names, c->name);
-    }
-    return control_convert_together(p->a->view, &names, !to_local, x, err);
-}
-
-/* A transaction cannot lose changes, so the conversion is tried in another one first. */
-static void begin(const struct conversions *p, const struct conversion *c, struct stack_step *x)
-{
-    struct txn *trial = txn_new(txn_next_key(x->txn), x->now_ns, proposer_random());
-    struct sw_err err;
-    const int r = convert_group(p, c, trial, &err);
-
-    txn_free(trial);
-    if (r == 0) {
-        (void)convert_group(p, c, x->txn, &err);
-    } else if (r != SW_E_UNAVAILABLE && !p->has_failed) {
-        record_failure(x, c->name, err.msg);
-        /* Its tasks wait for the conversion, and can run on the local volume instead. */
-        if (c->action == CONVERSION_ADOPT && !c->names_driver)
-            (void)control_convert_services(x->view, c->name, false, x->txn, &err);
-    }
-}
-
-static bool group_has_obstacle(const struct conversions *p, size_t group)
-{
-    for (size_t i = 0; i < p->n; i++) {
-        if (p->v[i]->group == group && p->v[i]->obstacle != NULL)
-            return true;
-    }
-    return false;
-}
-
-int64_t stack_replicate_step(struct api *a, struct stack_step *x)
-{
-    SW_CLEANUP(conversions_fini) struct conversions p = { 0 };
-    const Swarm__V1__StackAttempt__Phase phase = x->stack->attempt->phase;
-    int64_t delay_ms = LEADER_LOOP_NEVER;
-
-    if (phase == STACK_PHASE(APPLYING))
-        return LEADER_LOOP_NEVER;
-    conversions_plan_stored(&p, a, x->name);
-    for (size_t i = 0; p.setting != STACK_REPLICATION(OFF) && !p.has_failed && i < p.n; i++) {
-        if (*replicated_conversion_failure(x->view, p.v[i]->name) != '\0') {
-            record_failure(x, p.v[i]->name, replicated_conversion_failure(x->view, p.v[i]->name));
-            return WORKING_MS;
-        }
-    }
-    for (size_t i = 0; i < p.n; i++) {
-        const struct conversion *c = p.v[i];
-
-        if (is_being_copied(c->record))
-            delay_ms = WORKING_MS;
-        /* While a revision is verified, its steps may run, and a stop would count against it. */
-        if (c->action <= CONVERSION_CREATE ||
-            (conversion_stops_tasks(c) && phase != STACK_PHASE(DONE) && !p.has_failed))
-            continue;
-        if (!replicator_probe(a->o.replicator) ||
-            (conversion_stops_tasks(c) && conversions_delay(&p, c) != NULL)) {
-            delay_ms = SW_MIN(delay_ms, group_has_obstacle(&p, c->group) ? BLOCKED_MS : WORKING_MS);
-            continue;
-        }
-        begin(&p, c, x);
-        return p.has_failed ? BLOCKED_MS : WORKING_MS;
-    }
-    if (p.setting == STACK_REPLICATION(UNDOING) && phase == STACK_PHASE(DONE) && !p.has_failed &&
-        delay_ms == LEADER_LOOP_NEVER)
-        x->stack->replication = STACK_REPLICATION(OFF);
-    return delay_ms;
-}
-
-int64_t stack_replicate_progress_ns(const struct view *v, const struct view_service *s,
-                                    int64_t now_ns)
-{
-    const Swarm__V1__ContainerSpec *c = s->s->spec->task->container;
-    int64_t at_ns = 0;
-
-    for (size_t i = 0; i < c->n_mounts; i++) {
-        SW_CLEANUP(sw_free_ptr)
-        char *name = replicated_mount_name(c->mounts[i], s->s->spec->annotations, s->o->id, 1);
-        const Swarm__V1__Resource *r =
-            name != NULL ? resource_find(v, RESOURCE_REPLICATED_VOLUME, name) : NULL;
-        const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, r);
-
-        if (is_being_copied(record))
-            return now_ns;
-        if (r != NULL && record != NULL && record->imported)
-            at_ns = SW_MAX(at_ns, (int64_t)r->meta->updated_ns);
-    }
-    return at_ns;
 }
 
 /* ---- the progress ---------------------------------------------------------------------------- */
@@ -332,18 +191,18 @@ static json_t *line_json(const char *name, const char *state, char *text)
 
 /* Nodes do not measure a copy of files, but one to a replicated volume passes its connection, and one to a local
  * volume takes disk space. Without a standby nothing shows it, so it is taken to advance until it fails. */
-uint64_t stack_replicate_volume_progress(const struct api *a,
+uint64_t stack_replicate_volume_progress(const struct replicator *replicator,
                                          const Swarm__V1__ReplicatedVolume *record, int64_t now_ns)
 {
     const uint64_t node = record->config->primary;
-    const Swarm__V1__ReplicaReport *copy = replicator_copy(a->o.replicator, node, record->id);
+    const Swarm__V1__ReplicaReport *copy = replicator_copy(replicator, node, record->id);
 
     if (copy == NULL)
         return 0;
-    if (!is_being_copied(record))
+    if (!stack_volume_is_being_copied(record))
         return copy->synced_percent;
     if (record->to_local != 0)
-        return replicator_reports(a->o.replicator, node)->free_bytes;
+        return replicator_reports(replicator, node)->free_bytes;
     if (record->config->standby != 0)
         return copy->carried_kib;
     return copy->error[0] == '\0' ? (uint64_t)(now_ns / SW_NS_PER_S) : 0;
@@ -352,7 +211,7 @@ uint64_t stack_replicate_volume_progress(const struct api *a,
 static json_t *with_progress(json_t *line, const struct conversions *p,
                              const Swarm__V1__ReplicatedVolume *record)
 {
-    const uint64_t progress = stack_replicate_volume_progress(p->a, record, sw_now_ns());
+    const uint64_t progress = stack_replicate_volume_progress(p->replicator, record, p->now_ns);
 
     (void)json_object_set_new(line, "Progress", json_integer((json_int_t)progress));
     return line;
@@ -361,16 +220,16 @@ static json_t *with_progress(json_t *line, const struct conversions *p,
 static json_t *record_line(const struct conversions *p, const struct conversion *c)
 {
     const Swarm__V1__ReplicatedVolume *record = c->record;
-    const char *state = replicated_volume_state(p->a->view, record);
+    const char *state = replicated_volume_state(p->view, record);
     const Swarm__V1__ReplicaReport *copy =
-        replicator_copy(p->a->o.replicator, record->config->primary, record->id);
+        replicator_copy(p->replicator, record->config->primary, record->id);
     const char *why = record->unavailable[0] != '\0' ? record->unavailable : record->degraded;
 
-    if (is_being_copied(record) && record->config->primary != 0 &&
-        volume_node_is_down(view_node(p->a->view, record->config->primary)))
+    if (stack_volume_is_being_copied(record) && record->config->primary != 0 &&
+        volume_node_is_down(view_node(p->view, record->config->primary)))
         return line_json(c->name, "waiting",
                          sw_asprintf("waiting for %s, which is down", record->primary_hostname));
-    if (is_being_copied(record))
+    if (stack_volume_is_being_copied(record))
         return with_progress(
             line_json(c->name, "copying",
                       sw_asprintf("copying its files%s%s", copy != NULL && *copy->error ? ": " : "",
@@ -417,7 +276,7 @@ void stack_on_replication(struct http_request *req, void *arg)
         http_reply_error(req, 404, STACK_NOT_FOUND, name);
         return;
     }
-    conversions_plan_stored(&p, a, name);
+    conversions_plan_stored(&p, a->view, a->o.replicator, name, sw_now_ns());
     lines = json_array();
     for (size_t i = 0; i < p.n; i++) {
         const char *failure = replicated_conversion_failure(a->view, p.v[i]->name);

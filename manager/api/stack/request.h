@@ -8,7 +8,8 @@
 #define SWARM_MANAGER_API_STACK_REQUEST_H
 
 #include "manager/api/api_priv.h"
-#include "manager/api/stack/draft.h"
+#include "manager/api/control/put.h"
+#include "manager/stack/draft.h"
 #include "manager/storage/check/check.h"
 
 #define STACK_OBJECTS_MAX 2000 /* of each kind in a request */
@@ -32,7 +33,7 @@ struct stack_request {
     struct sw_map
         renewed; /* the keys of the secrets and configs to which a rollback gives other content */
     struct sw_map names[VIEW_KINDS]; /* of the objects in @draft, and of "Files" */
-    struct control_file *files; /* one for each file of @draft; from stack_check_objects() on */
+    struct stack_file *files; /* one for each file of @draft; from stack_check_objects() on */
     struct sw_map files_by_name[VIEW_KINDS];
     struct data_copy copy;    /* of a deploy; from stack_check_together() on */
     struct sw_map facts;      /* the name of a service in @draft -> its struct data_facts, owned */

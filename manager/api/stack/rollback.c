@@ -6,9 +6,9 @@
 #include "common/json/codec.h"
 #include "common/json/member.h"
 #include "common/rules/service/depends_on.h"
-#include "manager/api/stack/downgrade.h"
 #include "manager/api/stack/request.h"
-#include "manager/api/stack/steps.h"
+#include "manager/stack/downgrade.h"
+#include "manager/stack/steps.h"
 #include "manager/view/revision.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/shared_mount.h"
@@ -220,7 +220,7 @@ int stack_rollback_read(struct stack_request *r, struct sw_err *err)
         (void)json_array_append_new(r->objects, json_object());
     }
     for (size_t i = 0; i < d->files.n; i++) {
-        const struct control_file f = stack_file_of(d->files.v[i], NULL);
+        const struct stack_file f = stack_file_of(d->files.v[i], NULL);
 
         sw_strmap_set(&r->names[f.kind], stack_file_name(&f), r);
     }
@@ -262,7 +262,7 @@ static json_t *comparable_json(const struct view *v, const Swarm__V1__ServiceSpe
     const Swarm__V1__ContainerSpec *c = given->task->container;
     json_t *o, *container;
 
-    control_service_unbind(v, spec);
+    stack_unbind(v, spec);
     o = codec_write(&codec_service_spec, spec);
     container = json_object_get(json_object_get(o, "TaskTemplate"), "ContainerSpec");
     if (with_digest)

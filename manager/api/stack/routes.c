@@ -324,6 +324,11 @@ void api_stack_requests_stop(struct api *a)
     }
 }
 
+struct stack_judge *api_stack_judge(const struct api *a)
+{
+    return a->judge;
+}
+
 bool api_stack_proposes_indexes(const struct api *a)
 {
     sw_list_each(l, &a->stack_requests)

@@ -6,7 +6,10 @@
 #include "common/http/http.h"
 
 struct api;
+struct stack_judge;
 
+/** api_stack_judge() - borrowed. The loop keeps its findings there, and the routes show them. */
+struct stack_judge *api_stack_judge(const struct api *a);
 /** api_stack_requests_stop() - answer the requests that are being checked with status 503. */
 void api_stack_requests_stop(struct api *a);
 /** api_stack_proposes_indexes() - whether the log may have indexes of chunks that the view does not show yet. */

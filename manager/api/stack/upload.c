@@ -23,7 +23,7 @@ static int add_index(struct stack_request *r, const json_t *body, struct txn *x,
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__SecretSpec *spec = NULL;
     const struct view_object *stored;
-    struct control_file file = { .kind = VIEW_SECRET, .author = r->author };
+    struct stack_file file = { .kind = VIEW_SECRET, .author = r->author };
 
     if (codec_decode(&codec_secret_spec, body, (void **)&spec, err) < 0)
         return err->code;

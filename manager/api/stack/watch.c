@@ -10,8 +10,9 @@
 #include "common/base/time.h"
 #include "common/json/member.h"
 #include "manager/api/stack/describe.h"
-#include "manager/api/stack/judge.h"
+#include "manager/api/status/examine.h"
 #include "manager/api/status/survival.h"
+#include "manager/stack/judge.h"
 #include "manager/status/problems/text.h"
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
@@ -115,9 +116,9 @@ static json_t *examine(struct watch *w, const Swarm__V1__Resource *r)
 /* These two are like examine(). */
 static json_t *examine_services(struct watch *w)
 {
-    struct stack_verdict v;
+    struct stack_findings v;
 
-    stack_judge_step_services(w->judge, &v);
+    stack_judge_step_services(w->judge, sw_now_ns(), &v);
     if (v.finding == STACK_PENDING) {
         if (v.again_ms != INT64_MAX)
             sw_timer_start(&w->turn, (uint64_t)SW_MAX(v.again_ms - sw_now_ms(), 0));
@@ -301,6 +302,39 @@ void stack_on_watch(struct http_request *req, void *arg)
     start(w, a, req, name);
 }
 
+static void describe(void *a, const struct sw_verdict *v, struct sw_buf *out)
+{
+    examine_describe(a, v, out);
+}
+
+static const char *updating_proxy(void *a)
+{
+    return api_https_updating_proxy(a);
+}
+
+static bool port_is_suspect(void *arg, uint64_t service, uint32_t port)
+{
+    const struct api_options *o = &((const struct api *)arg)->o;
+
+    return o->port_is_suspect == nullptr || o->port_is_suspect(o->arg, service, port);
+}
+
+static void on_findings(void *a, const char *name)
+{
+    stack_watch_wake(a, name);
+}
+
+struct stack_judge_source stack_watch_source(struct api *a)
+{
+    return (struct stack_judge_source){ .view = a->view,
+                                        .problems = a->o.problems,
+                                        .arg = a,
+                                        .describe = describe,
+                                        .updating_proxy = updating_proxy,
+                                        .port_is_suspect = port_is_suspect,
+                                        .on_findings = on_findings };
+}
+
 static bool read_service(const struct view *v, const json_t *o, struct stack_judged_service *out)
 {
     const struct view_object *s = view_by_name(v, VIEW_SERVICE, sw_json_text(o, "Name"));
@@ -324,6 +358,7 @@ void stack_on_watch_services(struct http_request *req, void *arg)
     SW_CLEANUP(sw_free_ptr) struct stack_judged_service *services = NULL;
     json_auto_t *body = NULL;
     struct api *a = arg;
+    struct stack_judge_source source;
     const json_t *list;
     struct sw_err err;
     struct watch *w;
@@ -345,7 +380,8 @@ void stack_on_watch_services(struct http_request *req, void *arg)
         return;
     }
     w = sw_calloc(1, sizeof(*w));
-    w->judge = stack_judge_new_for(a, services, n);
+    source = stack_watch_source(a);
+    w->judge = stack_judge_new_for(&source, services, n);
     start(w, a, req, "");
 }
 

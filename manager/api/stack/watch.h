@@ -5,6 +5,7 @@
 #define SWARM_MANAGER_API_STACK_WATCH_H
 
 #include "common/http/http.h"
+#include "manager/stack/judge.h"
 
 struct api;
 
@@ -15,5 +16,7 @@ http_handler stack_on_watch, stack_on_watch_services; /* their arg is the struct
 void stack_watch_wake(struct api *a, const char *name);
 /** stack_watch_stop() - cut off all watches. */
 void stack_watch_stop(struct api *a);
+/** stack_watch_source() - for a judge whose findings the watches of @a show. */
+struct stack_judge_source stack_watch_source(struct api *a);
 
 #endif

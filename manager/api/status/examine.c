@@ -10,11 +10,7 @@
 size_t examine_task(const struct api *a, const struct view_task *t, int64_t since_ms,
                     struct sw_verdict *v)
 {
-    struct sw_verdict_task in = verdict_input_examine(problem_monitor_failures(a->o.problems), t,
-                                                      &v->service, since_ms, sw_now_ns());
-
-    in.node_is_ready &= !unconfirmed_node(api_unconfirmed(a), view_node_msg(t->node));
-    sw_verdict_add(v, &in);
+    verdict_input_add(a->o.problems, t, since_ms, sw_now_ns(), v);
     return t->t->spec_version != t->service->s->spec_version ? (size_t)8 * API_WORK_OBJECT : 0;
 }
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/view/stack/port_handover.h"
 
+#include "common/rules/host_ip.h"
+
 const Swarm__V1__StackHandover *stack_handover_at(const Swarm__V1__Stack *stack, size_t i)
 {
     const Swarm__V1__StackAttempt *a = stack != nullptr ? stack->attempt : nullptr;
@@ -42,4 +44,12 @@ const Swarm__V1__StackHandover *stack_handover_to(const struct view *v, const Sw
             found = h;
     }
     return found;
+}
+
+bool stack_ports_clash(const Swarm__V1__PortConfig *a, const Swarm__V1__PortConfig *b)
+{
+    return a->published != 0 && a->published == b->published && a->protocol == b->protocol &&
+           sw_host_ip_text_overlap(a->host_ip, b->host_ip) &&
+           (a->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS ||
+            b->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS);
 }

@@ -18,5 +18,7 @@ const Swarm__V1__StackHandover *stack_handover_from(const Swarm__V1__Stack *stac
 /** stack_handover_to() - the latest one whose port the service @s of a stack takes, or NULL. */
 const Swarm__V1__StackHandover *stack_handover_to(const struct view *v,
                                                   const Swarm__V1__Service *s);
+/** stack_ports_clash() - true if two services cannot have these ports. */
+bool stack_ports_clash(const Swarm__V1__PortConfig *a, const Swarm__V1__PortConfig *b);
 
 #endif

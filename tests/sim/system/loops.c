@@ -248,6 +248,29 @@ static bool deploy_is_done(void)
     return stack_find(cluster.committed, "shop")->good == 1 && service("shop_web") != NULL;
 }
 
+static void turn_replication_off(void)
+{
+    post(json_pack("{s:b,s:[{s:{s:s,s:{s:s},s:{s:{s:s}}}}]}", "Replicate", false, "Services",
+                   "Spec", "Name", "blog_web", "Labels", "com.docker.stack.namespace", "blog",
+                   "TaskTemplate", "ContainerSpec", "Image", "stable:1"),
+         "/stacks/blog/deploy");
+}
+
+static bool replication_is_off(void)
+{
+    return stack_find(cluster.committed, "blog")->replication == STACK_REPLICATION(OFF);
+}
+
+static void deploy_no_service(void)
+{
+    post(json_pack("{s:[]}", "Services"), "/stacks/empty/deploy");
+}
+
+static bool record_is_deleted(void)
+{
+    return stack_find(cluster.committed, "empty") == NULL;
+}
+
 static void request_volume(void)
 {
     post(json_pack("{s:s,s:{s:s},s:{s:{s:s,s:[{s:s,s:s,s:s}]}}}", "Name", "wiki_db", "Labels",
@@ -277,6 +300,8 @@ static const struct loop_case {
     { "addresses", drain_holder, address_has_moved },
     { "observed", set_clock_wrong, wrong_clock_is_stored },
     { "stacks", request_deploy, deploy_is_done },
+    { "conversions", turn_replication_off, replication_is_off },
+    { "stack-items", deploy_no_service, record_is_deleted },
     { "claims", request_volume, volume_is_claimed },
 };
 

@@ -8,8 +8,10 @@
 #include "common/base/macro.h"
 #include "common/rules/service/volume.h"
 #include "manager/status/problems/diverged.h"
+#include "manager/status/problems/monitor.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/verdict/outages.h"
+#include "manager/status/problems/verdict/unconfirmed.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/stack/compose.h"
@@ -147,4 +149,15 @@ struct sw_verdict_task verdict_input_examine(const struct failures *failures,
         count_failures(since_ms, f, t->t, now_ns / SW_NS_PER_MS, &in);
     outages_set_times(failures, t, &in);
     return in;
+}
+
+void verdict_input_add(struct problem_monitor *problems, const struct view_task *t,
+                       int64_t since_ms, int64_t now_ns, struct sw_verdict *v)
+{
+    struct sw_verdict_task in =
+        verdict_input_examine(problem_monitor_failures(problems), t, &v->service, since_ms, now_ns);
+
+    in.node_is_ready &=
+        !unconfirmed_node(problem_monitor_unconfirmed(problems), view_node_msg(t->node));
+    sw_verdict_add(v, &in);
 }

@@ -12,8 +12,9 @@
 #include "common/rules/label.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/stack/claims.h"
-#include "manager/api/stack/judge.h"
-#include "manager/api/stack/loop.h"
+#include "manager/api/stack/routes.h"
+#include "manager/stack/collector.h"
+#include "manager/stack/judge.h"
 #include "manager/status/problems/monitor.h"
 #include "proto/pb.h"
 #include "tests/lib/test_clock.h"
@@ -35,7 +36,7 @@ static struct {
     size_t n_items;
     Swarm__V1__Stack stack;
     Swarm__V1__StackAttempt attempt;
-    struct stack_verdict verdict;
+    struct stack_findings verdict;
     unsigned steps;
 } t;
 
@@ -171,7 +172,7 @@ static enum stack_finding judge(void)
     t.steps = 0;
     t.is_woken = false;
     do {
-        stack_judge_step(t.api->judge, "shop", &t.verdict);
+        stack_judge_step(t.api->judge, "shop", sw_now_ns(), &t.verdict);
         assert_in_range(++t.steps, 1, 100);
     } while (t.verdict.again_ms <= sw_now_ms());
     test_clock_pass(0);
@@ -638,17 +639,16 @@ static void watch_of_another_version_or_service_fails(void **state)
 static size_t chunks_to_delete(void)
 {
     SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%064d", 0);
-    void *loop = stack_loop_new(&t.api, NULL);
+    struct stack_collector loop = { .view = f.m.view };
     struct txn *x = model_begin(&f.m);
     size_t n;
 
     resource_put(x, f.m.view, RESOURCE_STACK_CHUNK, name, &t.attempt);
     model_commit(&f.m, x);
     x = model_begin(&f.m);
-    stack_loop_ops.start(loop);
-    (void)stack_loop_ops.step(loop, x);
-    stack_loop_ops.stop(loop);
-    stack_loop_ops.free(loop);
+    stack_collector_start(&loop, sw_now_ns());
+    (void)stack_collector_step(&loop, sw_now_ns(), api_stack_proposes_indexes(t.api), x);
+    stack_collector_stop(&loop);
     n = txn_len(x);
     txn_free(x);
     return n;

@@ -9,9 +9,9 @@
 #include <cmocka.h>
 
 #include "manager/api/stack/project.h"
-#include "manager/api/stack/removed.h"
 #include "manager/api/stack/request.h"
-#include "manager/api/stack/steps.h"
+#include "manager/stack/removed.h"
+#include "manager/stack/steps.h"
 #include "manager/storage/claims/claims.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
@@ -30,6 +30,7 @@
 
 static struct model m;
 static struct control control;
+static struct stack_writes writes;
 static struct api api;
 static json_t *refusals, *objects; /* of the last plan */
 
@@ -41,6 +42,7 @@ static int setup(void **state)
     m.now_ns = sw_now_ns();
     (void)model_node(&m, "node1", 0, 0);
     control = (struct control){ .view = m.view };
+    writes = control_stack_writes(&control);
     api = (struct api){ .control = &control, .view = m.view };
     return 0;
 }
@@ -101,7 +103,7 @@ static void complete(const char *name)
 
 static struct stack_step begin_step(void)
 {
-    return (struct stack_step){ &control,        m.view,   "s", pb_clone(stack()),
+    return (struct stack_step){ &writes,         m.view,   "s", pb_clone(stack()),
                                 model_begin(&m), m.now_ns, 64 };
 }
 
@@ -147,10 +149,16 @@ static void works(void)
 static Swarm__V1__StackFailure__Hold fails(const char *name)
 {
     struct stack_step x = begin_step();
+    const struct stack_findings f = { .finding = STACK_FAILED, .service = name, .text = "exit 1" };
+    struct stack_observations o = { .finding = STACK_FAILED,
+                                    .is_overdue = true,
+                                    .may_withdraw = x.stack->attempt->is_project &&
+                                                    !x.stack->attempt->is_withdrawn };
+    struct stack_verdict verdict;
 
-    stack_fail(
-        &x, &(struct stack_verdict){ .finding = STACK_FAILED, .service = name, .text = "exit 1" },
-        true);
+    stack_observe_return(&x, &f, &o);
+    verdict = stack_verdict(&o);
+    stack_fail(&x, &f, &verdict);
     end_step(&x);
     apply();
     return stack()->attempt->failure->hold;

@@ -12,9 +12,10 @@
 #include "common/rules/service/project_labels.h"
 #include "manager/api/control/replicated/mounts.h"
 #include "manager/api/control/replicated/volume.h"
-#include "manager/api/stack/conversions.h"
 #include "manager/api/stack/replicate.h"
 #include "manager/service/exclusive/labels.h"
+#include "manager/stack/conversions.h"
+#include "manager/stack/converter.h"
 #include "manager/storage/check/check.h"
 #include "manager/storage/claims/claims.h"
 #include "manager/view/job/one_off.h"
@@ -26,7 +27,7 @@
 #include "tests/sim/model_reboot.h"
 #include "tests/unit/manager/storage/replication/fixture.h"
 
-static struct api api;
+static struct stack_writes writes;
 
 static const Swarm__V1__Stack *stack(void)
 {
@@ -39,7 +40,7 @@ static void set(Swarm__V1__Stack__Replication setting, Swarm__V1__StackAttempt__
     Swarm__V1__Stack s = SWARM__V1__STACK__INIT;
     struct txn *x = model_begin(&w.m);
 
-    api = (struct api){ .view = w.m.view, .o.replicator = w.replicator };
+    writes = control_stack_writes(nullptr);
     replicator_set_converter(w.replicator, control_convert_services);
     attempt.phase = phase;
     s.attempt = &attempt;
@@ -51,13 +52,14 @@ static void set(Swarm__V1__Stack__Replication setting, Swarm__V1__StackAttempt__
 static void run(unsigned seconds)
 {
     for (unsigned i = 0; i < seconds; i++) {
-        struct stack_step x = { .view = w.m.view,
+        struct stack_step x = { .writes = &writes,
+                                .view = w.m.view,
                                 .name = "shop",
                                 .stack = pb_clone(stack()),
                                 .txn = model_begin(&w.m),
                                 .now_ns = w.m.now_ns };
 
-        (void)stack_replicate_step(&api, &x);
+        (void)stack_replicate_step(w.replicator, &x);
         resource_put(x.txn, w.m.view, RESOURCE_STACK, "shop", x.stack);
         model_commit(&w.m, x.txn);
         pb_free(x.stack);
@@ -100,7 +102,7 @@ static void set_running_for(uint64_t service, int64_t seconds, bool listens)
     Swarm__V1__TaskStatus *status = pb_clone(task(service)->status);
     struct txn *x = model_begin(&w.m);
 
-    status->running_ns = (uint64_t)(sw_now_ns() - seconds * SW_NS_PER_S);
+    status->running_ns = (uint64_t)(w.m.now_ns - seconds * SW_NS_PER_S);
     if (listens) {
         status->listening = sw_calloc(1, sizeof(uint32_t));
         status->listening[status->n_listening++] = 5432;
@@ -137,7 +139,7 @@ static void assert_delay(const char *text)
 
     run(5);
     assert_null(record("data"));
-    conversions_plan_stored(&p, &api, "shop");
+    conversions_plan_stored(&p, w.m.view, w.replicator, "shop", w.m.now_ns);
     assert_non_null(conversions_delay(&p, p.v[0]));
     assert_contains(conversions_delay(&p, p.v[0]), text);
 }
@@ -236,10 +238,11 @@ static void nothing_stops_without_a_second_node_or_for_a_shared_volume(void **st
 
 static bool shows_progress(void)
 {
-    const uint64_t before = stack_replicate_volume_progress(&api, record("data"), w.m.now_ns);
+    const uint64_t before =
+        stack_replicate_volume_progress(w.replicator, record("data"), w.m.now_ns);
 
     run(5);
-    return stack_replicate_volume_progress(&api, record("data"), w.m.now_ns) != before;
+    return stack_replicate_volume_progress(w.replicator, record("data"), w.m.now_ns) != before;
 }
 
 static void copy_without_a_standby_is_awaited_until_it_fails(void **state)
@@ -555,7 +558,7 @@ static void planned_reboot_delays_a_conversion_and_is_no_failure(void **state)
 
 static void blocked_group_is_examined_every_five_seconds(void **state)
 {
-    struct stack_step x = { .view = w.m.view, .name = "shop" };
+    struct stack_step x = { .writes = &writes, .view = w.m.view, .name = "shop" };
     uint64_t db;
 
     (void)state;
@@ -566,7 +569,7 @@ static void blocked_group_is_examined_every_five_seconds(void **state)
     w.nodes[1].unsupported = w.nodes[2].unsupported = "install drbd-utils";
     assert_delay("fewer than two nodes");
     x.stack = pb_clone(stack());
-    assert_int_equal(stack_replicate_step(&api, &x), 5000);
+    assert_int_equal(stack_replicate_step(w.replicator, &x), 5000);
     pb_free(x.stack);
 }
 

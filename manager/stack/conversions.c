@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/stack/conversions.h"
+#include "manager/stack/conversions.h"
 
 #include <string.h>
 
@@ -45,7 +45,7 @@ static void set_once(char **field, char *text)
 
 static const struct view_service *stored_of(const struct conversions *p, size_t user)
 {
-    return view_service_by_name(p->a->view, p->specs[user]->annotations->name);
+    return view_service_by_name(p->view, p->specs[user]->annotations->name);
 }
 
 /* ---- the volumes of the services ------------------------------------------------------------- */
@@ -89,9 +89,9 @@ static void add_unused_slots(struct conversions *p, size_t user)
 
         if (!m->replicated || strstr(m->source, "{{") == NULL)
             continue;
-        replicated_volume_each(r, p->a->view)
+        replicated_volume_each(r, p->view)
         {
-            if (replicated_source_yields(p->a->view, p->specs[user], m->source, r->name))
+            if (replicated_source_yields(p->view, p->specs[user], m->source, r->name))
                 add_mount(p, user, m, r->name);
         }
     }
@@ -104,12 +104,11 @@ static void add_slot(struct conversions *p, size_t user, uint64_t slot)
     const Swarm__V1__ContainerSpec *container = spec->task->container;
     const char *id = stored_of(p, user) != NULL ? stored_of(p, user)->o->id : NULL;
 
-    local_data_of_slot(p->a->view, spec, id, slot, &data);
+    local_data_of_slot(p->view, spec, id, slot, &data);
     for (size_t i = 0; i < data.n; i++) {
         struct conversion *c = add_user(p, data.names[i], user);
 
-        c->is_data |=
-            !(data.flags[i] & LOCAL_NOT_DATA) && !volume_ties_nothing(p->a->view, c->name);
+        c->is_data |= !(data.flags[i] & LOCAL_NOT_DATA) && !volume_ties_nothing(p->view, c->name);
         c->is_ordinary |= (data.flags[i] & LOCAL_ORDINARY) && !folder_is_name(c->name);
     }
     for (size_t i = 0; i < container->n_mounts; i++) {
@@ -134,7 +133,7 @@ static void add_slots(struct conversions *p, size_t user)
     if (p->setting == STACK_REPLICATION(UNDOING))
         add_unused_slots(p, user);
     if (s == NULL ||
-        !(replicated_mounts_any(spec->task) || local_data_any(p->a->view, s->s, spec->task)))
+        !(replicated_mounts_any(spec->task) || local_data_any(p->view, s->s, spec->task)))
         return;
     service_each_task(task, s)
     {
@@ -159,8 +158,7 @@ static void add_stored_mounts(struct conversions *p, const Swarm__V1__ServiceSpe
             continue;
         for (size_t k = 0; is_template && k < p->n; k++)
             p->v[k]->has_local_mount |=
-                !m->replicated &&
-                replicated_source_yields(p->a->view, spec, m->source, p->v[k]->name);
+                !m->replicated && replicated_source_yields(p->view, spec, m->source, p->v[k]->name);
         if (named != NULL && is_own)
             named->has_local_mount |= !m->replicated;
         else if (named != NULL)
@@ -231,7 +229,7 @@ static enum conversion_action action_for_record(const struct conversions *p,
 
 static enum conversion_action choose_action(const struct conversions *p, const struct conversion *c)
 {
-    const struct view *v = p->a->view;
+    const struct view *v = p->view;
     const Swarm__V1__NodeVolume *listed = local_volume_on(c->holder, c->name);
     const Swarm__V1__VolumeCopy *written = replicated_volume_local_data(v, c->name);
     const bool is_on = p->setting == STACK_REPLICATION(ON) && !p->has_failed;
@@ -300,7 +298,7 @@ static const struct conversion *unwritten_slot(const struct conversions *p,
 
 static char *check_volume(const struct conversions *p, const struct conversion *c)
 {
-    const struct view *v = p->a->view;
+    const struct view *v = p->view;
     const Swarm__V1__VolumeCopy *home = replicated_volume_local_data(v, c->name);
     const struct view_node *other =
         c->holder != NULL ? replicated_volume_namesake(v, c->name, c->holder->o->key) : NULL;
@@ -347,7 +345,7 @@ static bool needs_nodes(const struct conversion *c)
 static char *check_node(const struct conversions *p, size_t group, const struct view_node *n,
                         uint64_t bytes)
 {
-    const Swarm__V1__ReplicaReports *reports = replicator_reports(p->a->o.replicator, n->o->key);
+    const Swarm__V1__ReplicaReports *reports = replicator_reports(p->replicator, n->o->key);
 
     if (!node_is_ready(n->n) || !node_is_active(n->n))
         return sw_strdup(node_is_ready(n->n) ? " is drained or paused" : " is down");
@@ -393,7 +391,7 @@ static char *check_nodes(const struct conversions *p, const struct conversion *f
         bytes += replica_size_for((uint64_t)SW_MAX(sw_json_int(p->sizes, c->name), 0), 0);
         holder = holder != NULL ? holder : c->holder;
     }
-    view_each_node(n, p->a->view)
+    view_each_node(n, p->view)
     {
         const uint64_t before = (uintptr_t)sw_map_get(taken, n->o->key) * REPLICA_MIB;
         SW_CLEANUP(sw_free_ptr) char *why = check_node(p, first->group, n, before + bytes);
@@ -434,17 +432,17 @@ static char *check_runs(const struct conversions *p)
             sw_map_set(&names, s->o->key, p->specs[i]->annotations->name);
     }
     /* No index has the one-off tasks. */
-    view_each(o, p->a->view, VIEW_TASK)
+    view_each(o, p->view, VIEW_TASK)
     {
         const Swarm__V1__Task *t = o->msg;
         const char *name =
             sw_map_get(&names, one_off_of(t) != NULL ? one_off_of(t)->service : t->service);
 
-        if (name == NULL || status_ended(t) || volume_node_is_down(view_node(p->a->view, t->node)))
+        if (name == NULL || status_ended(t) || volume_node_is_down(view_node(p->view, t->node)))
             continue;
         if (one_off_of(t) != NULL)
             return sw_asprintf("waiting for the end of \"swarm service run %s\"", name);
-        if (runs_to_completion(p->a->view, view_service(p->a->view, t->service)))
+        if (runs_to_completion(p->view, view_service(p->view, t->service)))
             return sw_asprintf("waiting for the end of the run of %s", name);
     }
     return NULL;
@@ -472,7 +470,7 @@ static bool may_be_unwritten(const struct conversions *p, const struct conversio
     return c->action == CONVERSION_CONVERT && c->mount != NULL && !c->is_ordinary &&
            volume_mount_is_of_project(c->mount) && listed != NULL &&
            listed->content != MOUNT_CONTENT(HAS_DATA) &&
-           replicated_volume_local_data(p->a->view, c->name) != NULL;
+           replicated_volume_local_data(p->view, c->name) != NULL;
 }
 
 static char *describe_silent_writer(const struct conversion *c, const char *service)
@@ -507,13 +505,13 @@ static char *check_tasks(const struct conversions *p, struct conversion *c)
 
             if (status_ended(t))
                 continue;
-            if (runs_to_completion(p->a->view, s))
+            if (runs_to_completion(p->view, s))
                 return sw_asprintf("waiting for the end of the run of %s", name);
             if (t->node == 0 || !status_wanted(t))
                 continue;
             if (status_state(t) != SWARM__V1__TASK_STATE__TASK_RUNNING)
                 return sw_asprintf("waiting for service %s to start", name);
-            is_new = sw_now_ns() - (int64_t)t->status->running_ns < STARTING_NS;
+            is_new = p->now_ns - (int64_t)t->status->running_ns < STARTING_NS;
             if (is_new && may_be_unwritten(p, c))
                 return sw_asprintf("waiting until %s has examined volume %s",
                                    view_node_name(c->holder), c->name);
@@ -560,7 +558,7 @@ void conversions_plan(struct conversions *p)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map taken = { 0 };
     SW_CLEANUP(sw_map_fini) struct sw_map checked = { 0 }; /* the groups, plus 1 */
-    const struct view *v = p->a->view;
+    const struct view *v = p->view;
 
     for (size_t i = 0; i < p->n_specs; i++) {
         if (p->setting != STACK_REPLICATION(OFF) || replicated_mounts_any(p->specs[i]->task))
@@ -595,18 +593,21 @@ void conversions_plan(struct conversions *p)
     await_runs(p);
 }
 
-void conversions_plan_stored(struct conversions *p, struct api *a, const char *name)
+void conversions_plan_stored(struct conversions *p, const struct view *v,
+                             struct replicator *replicator, const char *name, int64_t now_ns)
 {
     SW_CLEANUP(keys_fini) struct keys services = { 0 };
-    const Swarm__V1__Stack *s = stack_find(a->view, name);
+    const Swarm__V1__Stack *s = stack_find(v, name);
 
-    *p = (struct conversions){ .a = a,
+    *p = (struct conversions){ .view = v,
+                               .replicator = replicator,
+                               .now_ns = now_ns,
                                .stack = name,
                                .setting = s->replication,
                                .has_failed = s->replication_error[0] != '\0' };
-    stack_list_services(a->view, name, &services);
+    stack_list_services(v, name, &services);
     for (size_t i = 0; i < services.n; i++)
-        conversions_add_service(p, view_service(a->view, services.v[i])->s->spec);
+        conversions_add_service(p, view_service(v, services.v[i])->s->spec);
     conversions_plan(p);
 }
 

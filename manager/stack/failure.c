@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * failure.c - decide whether a revision that has failed is withdrawn. Data comes first. */
+ * failure.c - observe what speaks against the withdrawal of a revision that has failed, and store the failure. */
+#include <assert.h>
 #include <string.h>
 
-#include "manager/api/stack/downgrade.h"
-#include "manager/api/stack/steps.h"
+#include "manager/stack/downgrade.h"
+#include "manager/stack/steps.h"
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
@@ -181,44 +182,42 @@ static bool states_action(const Swarm__V1__ServiceSpec *spec)
     return u->failure_action == SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__PAUSE;
 }
 
-static Swarm__V1__StackFailure__Hold find_hold(const struct stack_step *x,
-                                               const struct stack_verdict *verdict, const char **by)
+static const char *name_of(const struct view_service *s)
 {
-    const struct view_service *failed = view_service_by_name(x->view, verdict->service);
-    const bool is_written = x->stack->attempt->phase != STACK_PHASE(APPLYING);
-    const struct view_service *busy;
+    return s != nullptr ? s->s->spec->annotations->name : nullptr;
+}
 
-    *by = NULL;
-    if (stack_revision(x->stack, x->stack->good) == NULL)
-        return STACK_HOLD(NOTHING_WORKED);
-    /* Its tasks may be held, and the data may be that of a later time than the state. */
-    if ((int64_t)view_cluster(x->view)->restored_ns > (int64_t)x->stack->attempt->began_ns)
-        return STACK_HOLD(RESTORED);
-    if (x->stack->good == x->stack->target || verdict->is_not_caused ||
-        has_changes_by_hand(x->stack) || (is_written && failed != NULL && !has_changed(x, failed)))
-        return STACK_HOLD(NOT_CAUSED);
-    if (is_written && failed != NULL && states_action(failed->s->spec)) {
-        *by = failed->s->spec->annotations->name;
-        return STACK_HOLD(STATED);
-    }
-    busy = find_busy(x, true);
-    if (busy == nullptr)
-        busy = find_busy(x, false);
-    *by = busy != nullptr ? busy->s->spec->annotations->name : find_converted(x);
-    if (*by != nullptr)
-        return STACK_HOLD(DATA);
-    *by = stack_withdrawal_check(x);
-    return *by != nullptr ? STACK_HOLD(REFUSED) : STACK_HOLD(NONE);
+void stack_observe_return(const struct stack_step *x, const struct stack_findings *f,
+                          struct stack_observations *o)
+{
+    const bool is_written = x->stack->attempt->phase != STACK_PHASE(APPLYING);
+    const struct view_service *failed =
+        is_written ? view_service_by_name(x->view, f->service) : nullptr;
+
+    o->nothing_worked = stack_revision(x->stack, x->stack->good) == nullptr;
+    if (o->nothing_worked)
+        return;
+    o->is_restored =
+        (int64_t)view_cluster(x->view)->restored_ns > (int64_t)x->stack->attempt->began_ns;
+    o->is_not_caused = x->stack->good == x->stack->target || f->is_not_caused ||
+                       has_changes_by_hand(x->stack) ||
+                       (failed != nullptr && !has_changed(x, failed));
+    o->stated_by = failed != nullptr && states_action(failed->s->spec) ? name_of(failed) : nullptr;
+    o->migrating = name_of(find_busy(x, true));
+    o->converting = name_of(find_busy(x, false));
+    if (o->converting == nullptr)
+        o->converting = find_converted(x);
+    o->refused = stack_withdrawal_check(x);
 }
 
 static Swarm__V1__StackFailure *new_failure(const struct view *v,
-                                            const struct stack_verdict *verdict)
+                                            const struct stack_findings *found)
 {
     Swarm__V1__StackFailure *f = pb_new(&swarm__v1__stack_failure__descriptor);
-    const struct view_task *t = view_task(v, verdict->task);
+    const struct view_task *t = view_task(v, found->task);
 
-    pb_set_string(&f->service, verdict->service);
-    pb_set_string(&f->text, verdict->text);
+    pb_set_string(&f->service, found->service);
+    pb_set_string(&f->text, found->text);
     if (t == NULL)
         return f;
     pb_set_bytes(&f->task, t->t->meta->id.data, t->t->meta->id.len);
@@ -243,30 +242,24 @@ static void begin_withdrawal(struct stack_step *x)
     a->began_ns = (uint64_t)x->now_ns;
 }
 
-void stack_fail(struct stack_step *x, const struct stack_verdict *verdict, bool is_final)
+void stack_fail(struct stack_step *x, const struct stack_findings *f,
+                const struct stack_verdict *verdict)
 {
     Swarm__V1__StackAttempt *a = x->stack->attempt;
     Swarm__V1__StackRevision *revision = stack_revision(x->stack, x->stack->target);
-    const bool may_withdraw = a->is_project && !a->is_withdrawn;
-    const char *by = NULL;
-    const Swarm__V1__StackFailure__Hold hold =
-        may_withdraw ? find_hold(x, verdict, &by) : STACK_HOLD(NONE);
     Swarm__V1__StackFailure **failure = a->is_withdrawn ? &a->withdrawal_failure : &a->failure;
-    const bool withdraws = may_withdraw && hold == STACK_HOLD(NONE);
+    const bool withdraws = verdict->decision == STACK_WITHDRAW;
 
-    /* The end of a migration decides what the message must say, and ending it could damage the data. */
-    if (!is_final && hold == STACK_HOLD(DATA) && find_busy(x, true) != NULL)
-        return;
+    assert(withdraws || verdict->decision == STACK_FAIL);
     pb_free(*failure);
-    *failure = new_failure(x->view, verdict);
-    (*failure)->hold = hold;
-    if (by != NULL)
-        pb_set_string(&(*failure)->held_by, by);
+    *failure = new_failure(x->view, f);
+    (*failure)->hold = verdict->hold;
+    if (verdict->held_by != NULL)
+        pb_set_string(&(*failure)->held_by, verdict->held_by);
     if (revision != NULL && revision->number != x->stack->good) {
         SW_CLEANUP(sw_free_ptr)
-        char *line =
-            sw_asprintf("%s%s%.*s", verdict->service, verdict->service[0] != '\0' ? ": " : "",
-                        (int)strcspn(verdict->text, "\n"), verdict->text);
+        char *line = sw_asprintf("%s%s%.*s", f->service, f->service[0] != '\0' ? ": " : "",
+                                 (int)strcspn(f->text, "\n"), f->text);
 
         revision->result = withdraws ? STACK_RESULT(WITHDRAWN) : STACK_RESULT(FAILED);
         pb_set_string(&revision->failure, line);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * withdrawal.c - what a return to the last good revision means for the stack's data. failure.c decides. */
+ * withdrawal.c - what a return to the last good revision means for the stack's data. verdict.c decides. */
 #include <string.h>
 
-#include "manager/api/stack/steps.h"
+#include "manager/stack/steps.h"
 #include "manager/storage/check/check.h"
 #include "manager/storage/claims/claims.h"
 #include "proto/pb.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/stack/removed.h"
+#include "manager/stack/removed.h"
 
 #include <ctype.h>
 

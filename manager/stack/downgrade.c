@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/stack/downgrade.h"
+#include "manager/stack/downgrade.h"
 
 #include <assert.h>
 #include <string.h>

@@ -1,24 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/stack/judge.h"
+#include "manager/stack/judge.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/rules/route.h"
-#include "manager/api/stack/judge_service.h"
-#include "manager/api/stack/watch.h"
-#include "manager/api/status/examine.h"
 #include "manager/https/policy/health.h"
+#include "manager/stack/judge_service.h"
 #include "manager/status/problems/monitor.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/verdict/input.h"
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
 
-#define WORK_SERVICE ((size_t)32 * API_WORK_OBJECT)
-#define TASKS_PER_MS 50 /* that one service may have examined, on average */
-#define SETTLE_MS    (SW_SETTLE_NS / SW_NS_PER_MS)
+/* A step does WORK_STEP units of work, which take a few milliseconds. Reading one task is one unit. */
+#define WORK_STEP          4096
+#define WORK_OUTDATED_TASK 9
+#define WORK_SERVICE       32
+#define TASKS_PER_MS       50 /* that one service may have examined, on average */
+#define SETTLE_MS          (SW_SETTLE_NS / SW_NS_PER_MS)
 
 struct pass {
     char *stack;
@@ -35,11 +36,11 @@ struct pass {
     struct finding *current;
     struct view_cursor tasks;
     struct sw_verdict verdict;
-    uint64_t version;
+    uint64_t version, spec_version;
 };
 
 struct stack_judge {
-    struct api *a;
+    struct stack_judge_source source;
     struct sw_map passes; /* by the name of the stack */
     struct pass *only;    /* of stack_judge_new_for() */
     size_t n_followed;
@@ -86,14 +87,14 @@ static struct pass *pass_new(struct stack_judge *j, const char *stack, size_t n)
 
 static struct pass *follow(struct stack_judge *j, const Swarm__V1__Resource *r)
 {
-    const Swarm__V1__Stack *stack = stack_of(j->a->view, r);
+    const Swarm__V1__Stack *stack = stack_of(j->source.view, r);
     struct pass *p = sw_strmap_get(&j->passes, r->name);
 
-    if (p != NULL && p->is_followed && pass_is_current(j->a->view, p))
+    if (p != NULL && p->is_followed && pass_is_current(j->source.view, p))
         return p;
     if (p != NULL)
         pass_free(j, p);
-    p = pass_new(j, r->name, stack_manifest(j->a->view, stack, stack->target)->n_services);
+    p = pass_new(j, r->name, stack_manifest(j->source.view, stack, stack->target)->n_services);
     p->key = r->meta->key;
     p->number = stack->pass;
     return p;
@@ -151,7 +152,7 @@ static bool mark_service(struct stack_judge *j, const Swarm__V1__Service *s)
 
 static void mark_node(struct stack_judge *j, const struct view_change *c)
 {
-    const struct view_node *n = view_node(j->a->view, c->key);
+    const struct view_node *n = view_node(j->source.view, c->key);
 
     if (n == NULL || (node_state(c->before) == node_state(c->after) &&
                       node_availability(c->before) == node_availability(c->after)))
@@ -178,7 +179,7 @@ bool stack_judge_on_change(struct stack_judge *j, const struct view_change *c)
     }
     if (c->kind == VIEW_TASK) {
         const Swarm__V1__Task *t = c->after != NULL ? c->after : c->before;
-        const struct view_service *s = view_service(j->a->view, t->service);
+        const struct view_service *s = view_service(j->source.view, t->service);
 
         return s != NULL && mark_service(j, s->s);
     }
@@ -194,7 +195,7 @@ bool stack_judge_on_change(struct stack_judge *j, const struct view_change *c)
         return true;
     }
     r = resource_changed(c, RESOURCE_STACK_MEMBER);
-    member = resource_payload(j->a->view, r, &swarm__v1__stack_member__descriptor);
+    member = resource_payload(j->source.view, r, &swarm__v1__stack_member__descriptor);
     return member != NULL && mark_name(j, member->stack, r->name);
 }
 
@@ -204,7 +205,7 @@ static void check_proxies(struct stack_judge *j)
     const struct pass *p;
 
     j->knows_proxies = true;
-    j->proxy_problem = https_health_problem(j->a->view);
+    j->proxy_problem = https_health_problem(j->source.view);
     if (strcmp(was != NULL ? was : "", j->proxy_problem != NULL ? j->proxy_problem : "") == 0)
         return;
     for (size_t it = 0; (p = sw_map_next(&j->passes, &it)) != NULL;) {
@@ -232,13 +233,14 @@ static bool begin_next(const struct judge_context *c, struct pass *p)
     if (p->current == NULL)
         return false;
     p->current->is_outdated = false;
-    s = service_of(c->a->view, p->current);
+    s = service_of(c->source->view, p->current);
     p->version = s != NULL ? s->s->meta->version : 0;
     if (s == NULL)
         return true;
+    p->spec_version = s->s->spec_version;
     p->verdict.service = verdict_input_service(s->s);
     p->verdict.service.until_complete = p->current->is_step;
-    view_cursor_open_tasks(&p->tasks, c->a->view, s->o->key);
+    view_cursor_open_tasks(&p->tasks, c->source->view, s->o->key);
     return true;
 }
 
@@ -263,10 +265,13 @@ static size_t continue_current(struct stack_judge *j, const struct judge_context
     const struct view_service *s;
 
     if (o != NULL) {
-        note_progress(p, o->msg);
-        return API_WORK_OBJECT + examine_task(j->a, view_as_task(o), f->since_ms, &p->verdict);
+        const struct view_task *t = view_as_task(o);
+
+        note_progress(p, t->t);
+        verdict_input_add(j->source.problems, t, f->since_ms, c->now_ns, &p->verdict);
+        return t->t->spec_version != p->spec_version ? WORK_OUTDATED_TASK : 1;
     }
-    s = service_of(j->a->view, f);
+    s = service_of(j->source.view, f);
     /* The user may have removed the cause of an outage, so its deadline does not count. */
     sw_verdict_finish(&p->verdict, 0);
     if (p->version != (s != NULL ? s->s->meta->version : 0))
@@ -282,26 +287,28 @@ static size_t continue_current(struct stack_judge *j, const struct judge_context
 }
 
 /* @stack is NULL for j->only. Return: false if there is work left. */
-static bool work_on(struct stack_judge *j, const Swarm__V1__Stack *stack, struct pass *p)
+static bool work_on(struct stack_judge *j, const Swarm__V1__Stack *stack, struct pass *p,
+                    int64_t now_ns)
 {
     struct judge_context c = {
-        .a = j->a,
-        .now_ms = sw_now_ms(),
+        .source = &j->source,
+        .now_ns = now_ns,
+        .now_ms = now_ns / SW_NS_PER_MS,
         .is_going_back = stack != NULL && (stack->attempt->is_withdrawn ||
                                            stack->attempt->kind == STACK_KIND(ROLLBACK)),
     };
     size_t work = 0;
 
-    for (; stack != NULL && p->n_loaded < p->n && work < API_WORK_SLICE; work += WORK_SERVICE / 4)
-        load_next(j->a->view, stack, p);
-    if (p->n_loaded < p->n || problem_monitor_recount(j->a->o.problems))
+    for (; stack != NULL && p->n_loaded < p->n && work < WORK_STEP; work += WORK_SERVICE / 4)
+        load_next(j->source.view, stack, p);
+    if (p->n_loaded < p->n || problem_monitor_recount(j->source.problems))
         return false;
     if (!j->knows_proxies)
         check_proxies(j);
     c.has_changes = p->has_changes;
     c.proxy_problem = j->proxy_problem;
-    c.updating_proxy = api_https_updating_proxy(j->a);
-    while (work < API_WORK_SLICE) {
+    c.updating_proxy = j->source.updating_proxy(j->source.arg);
+    while (work < WORK_STEP) {
         if (p->current == NULL && !begin_next(&c, p))
             return true;
         work += continue_current(j, &c, p);
@@ -309,16 +316,15 @@ static bool work_on(struct stack_judge *j, const Swarm__V1__Stack *stack, struct
     return false;
 }
 
-static void explain(const struct finding *f, struct stack_verdict *out)
+static void explain(const struct finding *f, struct stack_findings *out)
 {
     out->service = f->name;
     out->text = f->text;
     out->task = f->task;
 }
 
-static void summarize(const struct pass *p, struct stack_verdict *out)
+static void summarize(const struct pass *p, int64_t now_ms, struct stack_findings *out)
 {
-    const int64_t now_ms = sw_now_ms();
     const struct finding *failed = NULL, *pending = NULL;
     bool is_complete = p->n_loaded == p->n, is_settled = p->current == NULL, is_paused = false;
 
@@ -351,32 +357,33 @@ static void summarize(const struct pass *p, struct stack_verdict *out)
     }
 }
 
-void stack_judge_step(struct stack_judge *j, const char *name, struct stack_verdict *out)
+void stack_judge_step(struct stack_judge *j, const char *name, int64_t now_ns,
+                      struct stack_findings *out)
 {
-    const Swarm__V1__Resource *r = resource_find(j->a->view, RESOURCE_STACK, name);
-    const Swarm__V1__Stack *stack = stack_of(j->a->view, r);
+    const Swarm__V1__Resource *r = resource_find(j->source.view, RESOURCE_STACK, name);
+    const Swarm__V1__Stack *stack = stack_of(j->source.view, r);
     const uint64_t changes = j->changes;
     struct pass *p;
 
-    *out = (struct stack_verdict){ .service = "", .text = "", .again_ms = INT64_MAX };
+    *out = (struct stack_findings){ .service = "", .text = "", .again_ms = INT64_MAX };
     if (stack == NULL)
         return;
     p = follow(j, r);
-    if (!work_on(j, stack, p))
+    if (!work_on(j, stack, p, now_ns))
         out->again_ms = 0;
-    summarize(p, out);
+    summarize(p, now_ns / SW_NS_PER_MS, out);
     out->progress_ns = p->progress_ns;
     if (j->changes != changes || p->is_paused != (out->finding == STACK_PAUSED))
-        stack_watch_wake(j->a, name);
+        j->source.on_findings(j->source.arg, name);
     p->is_paused = out->finding == STACK_PAUSED;
 }
 
-void stack_judge_step_services(struct stack_judge *j, struct stack_verdict *out)
+void stack_judge_step_services(struct stack_judge *j, int64_t now_ns, struct stack_findings *out)
 {
-    *out = (struct stack_verdict){ .service = "", .text = "", .again_ms = INT64_MAX };
-    if (!work_on(j, NULL, j->only))
+    *out = (struct stack_findings){ .service = "", .text = "", .again_ms = INT64_MAX };
+    if (!work_on(j, NULL, j->only, now_ns))
         out->again_ms = 0;
-    summarize(j->only, out);
+    summarize(j->only, now_ns / SW_NS_PER_MS, out);
 }
 
 void stack_judge_note_removal(struct stack_judge *j, const char *name)
@@ -392,7 +399,7 @@ bool stack_judge_is_paused(const struct stack_judge *j, const char *name)
 {
     const struct pass *p = sw_strmap_get(&j->passes, name);
 
-    return p != NULL && p->is_followed && p->is_paused && pass_is_current(j->a->view, p);
+    return p != NULL && p->is_followed && p->is_paused && pass_is_current(j->source.view, p);
 }
 
 uint64_t stack_judge_report(const struct stack_judge *j, const char *name, uint64_t pass,
@@ -410,18 +417,18 @@ uint64_t stack_judge_report(const struct stack_judge *j, const char *name, uint6
 
 /* ---- creation and destruction ---------------------------------------------------------------- */
 
-struct stack_judge *stack_judge_new(struct api *a)
+struct stack_judge *stack_judge_new(const struct stack_judge_source *source)
 {
     struct stack_judge *j = sw_calloc(1, sizeof(*j));
 
-    j->a = a;
+    j->source = *source;
     return j;
 }
 
-struct stack_judge *stack_judge_new_for(struct api *a, const struct stack_judged_service *services,
-                                        size_t n)
+struct stack_judge *stack_judge_new_for(const struct stack_judge_source *source,
+                                        const struct stack_judged_service *services, size_t n)
 {
-    struct stack_judge *j = stack_judge_new(a);
+    struct stack_judge *j = stack_judge_new(source);
     struct pass *p = j->only = pass_new(j, "", n);
 
     for (const struct stack_judged_service *s = services; s < services + n; s++) {
@@ -458,7 +465,7 @@ void stack_judge_forget(struct stack_judge *j, const char *name)
     for (size_t it = 0; (p = sw_map_next(&j->passes, &it)) != NULL;)
         pass_free(j, p);
     j->knows_proxies = false;
-    stack_watch_wake(j->a, NULL);
+    j->source.on_findings(j->source.arg, NULL);
 }
 
 void stack_judge_free(struct stack_judge *j)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/stack/draft.h"
+#include "manager/stack/draft.h"
 
 #include <string.h>
 
@@ -8,6 +8,7 @@
 #include "common/rules/service/depends_on.h"
 #include "manager/view/revision.h"
 #include "manager/view/service_labels.h"
+#include "manager/view/stack/unbind.h"
 #include "proto/pb.h"
 
 #define ITEM(name) SWARM__V1__STACK_ITEM__ITEM_##name
@@ -71,20 +72,20 @@ void stack_draft_add_file(struct stack_draft *d, enum view_kind kind, void *spec
     *data = (ProtobufCBinaryData){ 0 };
 }
 
-struct control_file stack_file_of(const Swarm__V1__StackItem *file,
-                                  const Swarm__V1__StackItem *content)
+struct stack_file stack_file_of(const Swarm__V1__StackItem *file,
+                                const Swarm__V1__StackItem *content)
 {
     const bool is_secret = file->file->spec_case == SWARM__V1__STACK_FILE__SPEC_SECRET;
-    struct control_file f = { .kind = is_secret ? VIEW_SECRET : VIEW_CONFIG,
-                              .spec = is_secret ? &file->file->secret->base
-                                                : &file->file->config->base };
+    struct stack_file f = { .kind = is_secret ? VIEW_SECRET : VIEW_CONFIG,
+                            .spec =
+                                is_secret ? &file->file->secret->base : &file->file->config->base };
 
     if (content != NULL && content->item_case == ITEM(CONTENT))
         f.data = content->content->data;
     return f;
 }
 
-const char *stack_file_name(const struct control_file *f)
+const char *stack_file_name(const struct stack_file *f)
 {
     return f->kind == VIEW_SECRET ? ((const Swarm__V1__SecretSpec *)f->spec)->annotations->name
                                   : ((const Swarm__V1__ConfigSpec *)f->spec)->annotations->name;
@@ -137,7 +138,7 @@ Swarm__V1__StackService *stack_draft_describe(const struct view *v, const struct
     pb_free(item->spec);
     item->spec = pb_clone(s->s->spec);
     item->keeps_replicas |= given == NULL;
-    control_service_unbind(v, item->spec);
+    stack_unbind(v, item->spec);
     return item;
 }
 
@@ -146,7 +147,7 @@ void stack_draft_keep(struct stack_draft *d, const struct view *v, const struct 
     stack_draft_add_service(&d->kept, stack_draft_describe(v, s));
 }
 
-static bool has_content(const struct view *v, const struct control_file *f)
+static bool has_content(const struct view *v, const struct stack_file *f)
 {
     const struct view_object *o = view_by_name(v, f->kind, stack_file_name(f));
     ProtobufCBinaryData data;
@@ -176,7 +177,7 @@ static bool is_described(const struct view *v, const Swarm__V1__Stack *s,
     }
     for (size_t i = 0; i < m->n_files; i++) {
         const Swarm__V1__StackItem *item = stack_item(v, m->files[i]);
-        struct control_file f;
+        struct stack_file f;
 
         if (item == NULL)
             continue;
@@ -224,7 +225,7 @@ static void keep_file(struct stack_draft *d, const struct view *v, const struct 
     size_t at = 0;
 
     for (; o != nullptr && at < n; at++) {
-        const struct control_file f = stack_file_of(d->files.v[at], d->contents.v[at]);
+        const struct stack_file f = stack_file_of(d->files.v[at], d->contents.v[at]);
 
         if (view_by_name(v, f.kind, stack_file_name(&f)) != o)
             continue;

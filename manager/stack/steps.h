@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0
- * steps.h - what the loop does in each phase of an attempt. Private to this folder.
+ * steps.h - what the loop does in each phase of an attempt. Pure.
  *
  * A step changes a copy of the stack's record, and adds the objects that go with that to the same transaction. The
  * store refuses it if a request has replaced the attempt meanwhile, so two revisions are never mixed. */
-#ifndef SWARM_MANAGER_API_STACK_STEPS_H
-#define SWARM_MANAGER_API_STACK_STEPS_H
+#ifndef SWARM_MANAGER_STACK_STEPS_H
+#define SWARM_MANAGER_STACK_STEPS_H
 
 #include "common/base/time.h"
-#include "manager/api/control/put.h"
-#include "manager/api/stack/judge.h"
+#include "manager/stack/judge.h"
+#include "manager/stack/verdict.h"
+#include "manager/stack/writes.h"
+
+constexpr int64_t STACK_NEVER = INT64_MAX; /* as a delay: only a change needs another step */
+constexpr size_t STACK_BATCH = 64; /* objects in one transaction; a service is two changes */
 
 struct stack_step {
-    struct control *control;
+    const struct stack_writes *writes;
     const struct view *view;
     const char *name;
     Swarm__V1__Stack *stack; /* the copy */
@@ -19,6 +23,14 @@ struct stack_step {
     int64_t now_ns;
     size_t batch; /* objects, at most */
 };
+
+/* ---- step.c ---------------------------------------------------------------------------------- */
+
+/** stack_step_begin() - set x->stack, which is NULL if the stack has no record. The other members must be set. */
+void stack_step_begin(struct stack_step *x);
+/** stack_step_end() - free x->stack. If the step has changed anything, the record is written, even if that is unchanged, so that the
+ * transaction conflicts with a request. */
+void stack_step_end(struct stack_step *x);
 
 /* ---- apply.c --------------------------------------------------------------------------------- */
 
@@ -40,9 +52,12 @@ bool stack_remove_others(struct stack_step *x);
 
 /* ---- failure.c ------------------------------------------------------------------------------- */
 
-/** stack_fail() - end the pass because of @verdict: begin a withdrawal, or else FAILED. While a step runs, it changes
- * nothing unless @is_final. */
-void stack_fail(struct stack_step *x, const struct stack_verdict *verdict, bool is_final);
+/** stack_observe_return() - add to @o what speaks against a return to the last good revision after the failure @f. */
+void stack_observe_return(const struct stack_step *x, const struct stack_findings *f,
+                          struct stack_observations *o);
+/** stack_fail() - end the pass because of @f: begin a withdrawal, or else FAILED, as @verdict says. */
+void stack_fail(struct stack_step *x, const struct stack_findings *f,
+                const struct stack_verdict *verdict);
 /** stack_service_has_started() - true if a task of @s has started and not ended. */
 bool stack_service_has_started(const struct view_service *s);
 
@@ -77,8 +92,7 @@ bool stack_service_works(const struct view_service *s, bool is_step);
 /** stack_collect() - delete items, members and project files that nothing needs. x->stack may be NULL.
  * Return: true if the stack has no service and nothing is left, so that its record can be deleted. */
 bool stack_collect(struct stack_step *x);
-/** stack_collect_chunks() - delete some of the chunks that no secret lists. Do not call it while
- * api_stack_proposes_indexes(), because the deletion would follow the answer that a chunk is stored. */
+/** stack_collect_chunks() - delete some of the chunks that no secret lists. */
 void stack_collect_chunks(const struct view *v, struct txn *x);
 
 #endif

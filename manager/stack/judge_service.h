@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  * judge_service.h - the finding on one service of a stack. Private to judge.c, which decides when to examine it.
  * All times are of the wall clock. */
-#ifndef SWARM_MANAGER_API_STACK_JUDGE_SERVICE_H
-#define SWARM_MANAGER_API_STACK_JUDGE_SERVICE_H
+#ifndef SWARM_MANAGER_STACK_JUDGE_SERVICE_H
+#define SWARM_MANAGER_STACK_JUDGE_SERVICE_H
 
 #include "common/rules/service/verdict.h"
-#include "manager/api/stack/judge.h"
+#include "manager/stack/judge.h"
 
 /* Of several failures, the first of these is reported. */
 enum failure_kind {
@@ -41,12 +41,12 @@ struct finding {
 };
 
 struct judge_context {
-    const struct api *a;
-    int64_t now_ms;
+    const struct stack_judge_source *source;
+    int64_t now_ns, now_ms;
     bool is_going_back;         /* the pass is a withdrawal or a rollback */
     bool has_changes;           /* it has changed some service */
     const char *proxy_problem;  /* https_health_problem() */
-    const char *updating_proxy; /* api_https_updating_proxy() */
+    const char *updating_proxy; /* stack_judge_source.updating_proxy() */
 };
 
 /** judge_service() - update @f. @s is NULL if the service does not exist; otherwise @v is the finished verdict on

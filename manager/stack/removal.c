@@ -4,10 +4,11 @@
 
 #include "common/base/array.h"
 #include "common/rules/service/depends_on.h"
-#include "manager/api/stack/steps.h"
+#include "manager/stack/steps.h"
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
+#include "manager/view/stack/port_handover.h"
 #include "manager/volume/place/handover.h"
 #include "manager/volume/rename.h"
 #include "manager/volume/shared_mount.h"
@@ -93,7 +94,7 @@ static bool shares_port(const Swarm__V1__EndpointSpec *a, const Swarm__V1__Endpo
             const Swarm__V1__PortConfig *p = a->ports[i], *q = b->ports[k];
 
             /* Two host ports do not clash as such, but there may be no other node. */
-            if (control_ports_clash(p, q) ||
+            if (stack_ports_clash(p, q) ||
                 (p->published != 0 && p->published == q->published && p->protocol == q->protocol &&
                  p->mode == SWARM__V1__PORT_CONFIG__MODE__HOST && p->mode == q->mode))
                 return true;
@@ -146,7 +147,7 @@ static bool new_service_takes(const struct view *v, const Swarm__V1__StackManife
         const Swarm__V1__ServiceSpec *next = spec_at(v, m, i);
 
         for (size_t k = 0; next->endpoint != nullptr && k < next->endpoint->n_ports; k++) {
-            if (control_ports_clash(port, next->endpoint->ports[k])) {
+            if (stack_ports_clash(port, next->endpoint->ports[k])) {
                 const struct view_service *s = view_service_by_name(v, next->annotations->name);
 
                 return s == nullptr || s == old;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * draft.h - a revision in memory, before it is stored. Pure. */
-#ifndef SWARM_MANAGER_API_STACK_DRAFT_H
-#define SWARM_MANAGER_API_STACK_DRAFT_H
+#ifndef SWARM_MANAGER_STACK_DRAFT_H
+#define SWARM_MANAGER_STACK_DRAFT_H
 
 #include "common/crypto/secret.h"
-#include "manager/api/control/put.h"
+#include "manager/stack/writes.h"
 #include "manager/view/stack/stack.h"
 
 struct stack_items { /* {0} is the empty list */
@@ -46,11 +46,11 @@ bool stack_draft_find(struct stack_draft *d, const struct view *v, const char *n
 /** stack_draft_fingerprint() - the value of StackRevision.fingerprint. */
 uint64_t stack_draft_fingerprint(const struct stack_draft *d);
 
-/** stack_file_of() - the arguments of control_data_put() for the item @file with its @content, which may be NULL. */
-struct control_file stack_file_of(const Swarm__V1__StackItem *file,
-                                  const Swarm__V1__StackItem *content);
+/** stack_file_of() - the argument of stack_writes.file() for the item @file with its @content, which may be NULL. */
+struct stack_file stack_file_of(const Swarm__V1__StackItem *file,
+                                const Swarm__V1__StackItem *content);
 /** stack_file_name() - borrowed from @f. */
-const char *stack_file_name(const struct control_file *f);
+const char *stack_file_name(const struct stack_file *f);
 
 /* Stores items that the stack does not have yet. */
 struct stack_writer {

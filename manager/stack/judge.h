@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
- * judge.h - whether the services of a stack's target revision work. Leader only, on the loop thread.
+ * judge.h - whether the services of a stack's target revision work. Pure; leader only.
  *
  * It keeps one finding for each service of the manifest, and examines a service again only when it or one
  * of its tasks has changed, or when time can change the finding. Nothing is stored, so a new leader begins
  * anew. Failures count from StackMember.changed_ns, or from the start of the pass if that is later. */
-#ifndef SWARM_MANAGER_API_STACK_JUDGE_H
-#define SWARM_MANAGER_API_STACK_JUDGE_H
+#ifndef SWARM_MANAGER_STACK_JUDGE_H
+#define SWARM_MANAGER_STACK_JUDGE_H
 
+#include "common/base/buf.h"
 #include "manager/view/stack/stack.h"
 
-struct api;
+struct problem_monitor;
+struct sw_verdict;
 struct stack_judge; /* opaque; for all stacks */
 
 enum stack_finding {
@@ -19,7 +21,7 @@ enum stack_finding {
     STACK_FAILED,
 };
 
-struct stack_verdict {
+struct stack_findings {
     enum stack_finding finding;
     /* If it has failed, or is pending: the service that says why. A failure is preferred to its consequences,
      * such as that of a migration to those of the services that wait for it. */
@@ -36,13 +38,29 @@ struct stack_verdict {
     int64_t again_ms; /* when time alone may change it; 0: there is work left; INT64_MAX: never */
 };
 
-/** stack_judge_new() - @a is borrowed. Release the result with stack_judge_free(). */
-struct stack_judge *stack_judge_new(struct api *a);
+/* What the leader knows beyond the view. All members are borrowed. */
+struct stack_judge_source {
+    const struct view *view;
+    struct problem_monitor *problems;
+    void *arg;
+    /** describe() - append the reason for the state of @v, in the words of the API. */
+    void (*describe)(void *arg, const struct sw_verdict *v, struct sw_buf *out);
+    /** updating_proxy() - the hostname of a node whose proxy has not confirmed the routes, or NULL. */
+    const char *(*updating_proxy)(void *arg);
+    /** port_is_suspect() - as https_port_is_suspect(). */
+    bool (*port_is_suspect)(void *arg, uint64_t service, uint32_t port);
+    /** on_findings() - those on the stack @name have changed; with NULL, those on all stacks. */
+    void (*on_findings)(void *arg, const char *name);
+};
+
+/** stack_judge_new() - @source is copied. Release the result with stack_judge_free(). */
+struct stack_judge *stack_judge_new(const struct stack_judge_source *source);
 void stack_judge_free(struct stack_judge *j);
 
 /** stack_judge_step() - do a few milliseconds of work for the stack @name, whose objects have been written, and
  * set @out. A new Stack.pass discards the earlier findings. The stack is followed until stack_judge_forget(). */
-void stack_judge_step(struct stack_judge *j, const char *name, struct stack_verdict *out);
+void stack_judge_step(struct stack_judge *j, const char *name, int64_t now_ns,
+                      struct stack_findings *out);
 /** stack_judge_note_removal() - the current pass of the followed stack @name has no service left to remove. */
 void stack_judge_note_removal(struct stack_judge *j, const char *name);
 /** stack_judge_forget() - stop following the stack @name. Its last findings are kept for watches that begin later.
@@ -60,10 +78,10 @@ struct stack_judged_service {
 };
 
 /** stack_judge_new_for() - a judge that follows only these @n services, as the pass 0 of the stack "". */
-struct stack_judge *stack_judge_new_for(struct api *a, const struct stack_judged_service *services,
-                                        size_t n);
+struct stack_judge *stack_judge_new_for(const struct stack_judge_source *source,
+                                        const struct stack_judged_service *services, size_t n);
 /** stack_judge_step_services() - stack_judge_step() for such a judge. */
-void stack_judge_step_services(struct stack_judge *j, struct stack_verdict *out);
+void stack_judge_step_services(struct stack_judge *j, int64_t now_ns, struct stack_findings *out);
 
 /** stack_judge_is_paused() - true if the last verdict on the current pass of the stack @name was STACK_PAUSED. */
 bool stack_judge_is_paused(const struct stack_judge *j, const char *name);

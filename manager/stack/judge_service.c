@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/stack/judge_service.h"
+#include "manager/stack/judge_service.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -7,12 +7,12 @@
 #include "common/base/alloc.h"
 #include "common/json/member.h"
 #include "common/rules/service/wait.h"
-#include "manager/api/api_priv.h"
-#include "manager/api/status/examine.h"
 #include "manager/https/policy/labels.h"
+#include "manager/status/problems/monitor.h"
 #include "manager/status/problems/verdict/route_state.h"
 #include "manager/status/problems/verdict/unconfirmed.h"
 #include "manager/status/why/awaited_move.h"
+#include "manager/view/cron_job.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_history.h"
 #include "manager/volume/rename.h"
@@ -99,7 +99,7 @@ static enum stack_finding judge_change(struct examination *e)
 {
     static const Swarm__V1__SpecChange unknown = SWARM__V1__SPEC_CHANGE__INIT;
     const Swarm__V1__Service *s = e->s->s;
-    const Swarm__V1__StackMember *m = stack_member(e->c->a->view, s);
+    const Swarm__V1__StackMember *m = stack_member(e->c->source->view, s);
     const Swarm__V1__SpecChange *last =
         s->n_spec_history > 0 ? s->spec_history[s->n_spec_history - 1]->change : NULL;
 
@@ -108,7 +108,7 @@ static enum stack_finding judge_change(struct examination *e)
     if (e->f->is_changed && last->action == SPEC_ACTION(AUTOMATIC_ROLLBACK) &&
         last->time_ns >= m->changed_ns)
         return fail_by_rollback(e, last);
-    return stack_service_is_modified(e->c->a->view, s) ? fail_by_user(e, last) : STACK_READY;
+    return stack_service_is_modified(e->c->source->view, s) ? fail_by_user(e, last) : STACK_READY;
 }
 
 /* The same for a service that a client has named. The autoscaler adds no entry to the history. */
@@ -128,14 +128,13 @@ static enum stack_finding judge_version(struct examination *e)
 
 static bool has_suspect_port(const struct examination *e, const json_t *routes)
 {
-    const struct api_options *o = &e->c->a->o;
+    const struct stack_judge_source *o = e->c->source;
 
     for (size_t i = 0; i < json_array_size(routes); i++) {
         const json_t *port = json_object_get(json_array_get(routes, i), "Port");
 
         if (port != NULL &&
-            (o->port_is_suspect == NULL ||
-             o->port_is_suspect(o->arg, e->s->o->key, (uint32_t)json_integer_value(port))))
+            o->port_is_suspect(o->arg, e->s->o->key, (uint32_t)json_integer_value(port)))
             return true;
     }
     return false;
@@ -161,7 +160,7 @@ static enum sw_wait_result examine_routes(struct examination *e, int64_t unchang
     const int64_t probed_ns = SW_MIN(unchanged_ns, routed_ns);
     const bool is_routed = !e->f->is_changed || e->f->proxies_ms != 0;
     const Swarm__V1__ServiceSpec *spec = e->s->s->spec;
-    json_auto_t *routes = route_state_json(e->c->a->view, e->s, e->c->proxy_problem);
+    json_auto_t *routes = route_state_json(e->c->source->view, e->s, e->c->proxy_problem);
     struct sw_wait_routes w = {
         .is_scaled_to_zero = mode_is_replicated(spec) && mode_replicas(spec) == 0,
         .awaits_promotion = e->v->service.awaits_promotion,
@@ -214,12 +213,12 @@ static enum stack_finding judge_crash_loop(struct examination *e)
 
 static enum stack_finding judge_tasks(struct examination *e)
 {
-    const struct unconfirmed *unconfirmed = api_unconfirmed(e->c->a);
+    const struct unconfirmed *unconfirmed = problem_monitor_unconfirmed(e->c->source->problems);
     const struct sw_verdict *v = e->v;
 
     /* A task stays on a node that its constraints exclude until its data has been moved. */
     if (!v->service.is_idle && (v->state == SW_VERDICT_READY || v->state == SW_VERDICT_PENDING)) {
-        const enum awaited_move move = awaited_move_explain(e->c->a->view, e->s, &e->text);
+        const enum awaited_move move = awaited_move_explain(e->c->source->view, e->s, &e->text);
 
         if (move != AWAITED_MOVE_NONE) {
             again_in(e, MOVE_AGAIN_NS);
@@ -231,7 +230,7 @@ static enum stack_finding judge_tasks(struct examination *e)
         sw_buf_puts(&e->text, SW_WAIT_MAY_END_TEXT);
         return STACK_PENDING;
     }
-    examine_describe(e->c->a, v, &e->text);
+    e->c->source->describe(e->c->source->arg, v, &e->text);
     if (v->state == SW_VERDICT_READY)
         return e->f->has_routes && !v->service.is_idle ? judge_routes(e) : STACK_READY;
     if (v->state == SW_VERDICT_PENDING) {
@@ -250,6 +249,19 @@ static enum stack_finding judge_tasks(struct examination *e)
     return fail_as(e, FAILURE_EXTERNAL);
 }
 
+static void describe_schedule(const Swarm__V1__Service *s, struct sw_buf *out)
+{
+    char next[SW_RFC3339_MAX] = "";
+    struct cron_job job;
+    const int64_t next_s = cron_job_read(s->spec, &job) && !job.suspended
+                               ? cron_job_next(&job, s->cron, s->cron->cursor_s)
+                               : 0;
+
+    if (next_s > 0 && next_s < INT64_MAX / SW_NS_PER_S)
+        sw_rfc3339(next_s * SW_NS_PER_S, next);
+    sw_wait_describe_schedule(next, out);
+}
+
 static enum stack_finding judge_existing(struct examination *e)
 {
     const Swarm__V1__Service *s = e->s->s;
@@ -263,16 +275,12 @@ static enum stack_finding judge_existing(struct examination *e)
         return e->c->is_going_back ? STACK_READY : fail_as(e, FAILURE_STOPPED);
     }
     /* A deploy that prunes removes the service with the former name before it is verified. */
-    if (rename_holds(e->c->a->view, s, &e->text)) {
+    if (rename_holds(e->c->source->view, s, &e->text)) {
         e->f->task = 0;
         return fail_after(e, SW_SETTLE_NS);
     }
     if (s->cron != NULL) {
-        json_auto_t *o = json_object();
-
-        cron_json_add(o, s);
-        sw_wait_describe_schedule(sw_json_text(json_object_get(o, "CronStatus"), "NextRunAt"),
-                                  &e->text);
+        describe_schedule(s, &e->text);
         return STACK_READY;
     }
     if (e->v->service.is_paused && !e->v->service.is_idle) {

@@ -7,8 +7,8 @@
 
 #include "common/base/macro.h"
 #include "common/project/mount.h"
-#include "manager/api/stack/removed.h"
-#include "manager/api/stack/steps.h"
+#include "manager/stack/removed.h"
+#include "manager/stack/steps.h"
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/update/attempt.h"

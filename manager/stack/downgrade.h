@@ -6,8 +6,8 @@
  * its last stage begins with, and any other image is its own base. So "postgres:17" is newer than "postgres:16",
  * and so is a build from it, but two builds from "python:3.13" are the same. Which image is newer follows from the
  * order of the deploys, and never from its name. */
-#ifndef SWARM_MANAGER_API_STACK_DOWNGRADE_H
-#define SWARM_MANAGER_API_STACK_DOWNGRADE_H
+#ifndef SWARM_MANAGER_STACK_DOWNGRADE_H
+#define SWARM_MANAGER_STACK_DOWNGRADE_H
 
 #include "manager/view/stack/stack.h"
 

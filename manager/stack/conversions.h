@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * conversions.h - what the replication setting of a stack asks of its volumes now. Private to this folder.
+ * conversions.h - what the replication setting of a stack asks of its volumes now. Pure.
  *
  * The dry run, the commit, the loop and the progress all read this one plan. Nothing of it is stored. */
-#ifndef SWARM_MANAGER_API_STACK_CONVERSIONS_H
-#define SWARM_MANAGER_API_STACK_CONVERSIONS_H
+#ifndef SWARM_MANAGER_STACK_CONVERSIONS_H
+#define SWARM_MANAGER_STACK_CONVERSIONS_H
 
-#include "manager/api/api_priv.h"
+#include <jansson.h>
+
+#include "manager/storage/replication/replicator.h"
 #include "manager/view/stack/stack.h"
 #include "manager/volume/replicated/record.h"
 
@@ -37,7 +39,9 @@ struct conversion {
 };
 
 struct conversions { /* set the members up to @sizes, and zero the rest */
-    struct api *a;
+    const struct view *view;
+    struct replicator *replicator;
+    int64_t now_ns;
     const char *stack;
     Swarm__V1__Stack__Replication setting;
     bool has_failed;
@@ -55,7 +59,8 @@ void conversions_add_service(struct conversions *p, const Swarm__V1__ServiceSpec
 /** conversions_plan() - fill p->v for those. It reads all services of the cluster, and all nodes for each volume. */
 void conversions_plan(struct conversions *p);
 /** conversions_plan_stored() - both, for the services that the stack @name has now. @p is overwritten. */
-void conversions_plan_stored(struct conversions *p, struct api *a, const char *name);
+void conversions_plan_stored(struct conversions *p, const struct view *v,
+                             struct replicator *replicator, const char *name, int64_t now_ns);
 void conversions_fini(struct conversions *p);
 
 /** conversion_stops_tasks() - true for CONVERT and REVERT. */

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  * apply.c - write the objects of a revision. */
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/macro.h"
 #include "common/project/mount.h"
 #include "common/rules/service/depends_on.h"
 #include "common/rules/service/placement.h"
-#include "manager/api/stack/draft.h"
-#include "manager/api/stack/steps.h"
+#include "manager/stack/draft.h"
+#include "manager/stack/steps.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "proto/pb.h"
@@ -66,7 +67,7 @@ static bool restarts(const struct batch *b, const Swarm__V1__StackService *item,
 }
 
 static void write_member(const struct batch *b, uint64_t key, const Swarm__V1__StackService *item,
-                         const struct control_put *p)
+                         const struct stack_put *p)
 {
     const struct stack_step *x = b->x;
     const char *name = item->spec->annotations->name;
@@ -107,18 +108,19 @@ static int write_service(struct batch *b, uint64_t key, bool is_kept, struct sw_
     const bool restores = a->is_withdrawn || a->kind == STACK_KIND(ROLLBACK);
     const bool runs_once =
         stack_runs_once(item, restores ? stack_revision(x->stack, x->stack->target) : nullptr);
-    struct control_put p = { .by = { .author = a->author, .dropped = sw_buf_str(&b->kept) },
-                             .mode = restores  ? CONTROL_PUT_RESTORE
-                                     : is_kept ? CONTROL_PUT_KEEP
-                                               : CONTROL_PUT_DEPLOY,
-                             .keeps_replicas = item->keeps_replicas,
-                             .is_step = item->is_step,
-                             .restarts = !is_kept && restarts(b, item, member),
-                             .runs = item->is_step && a->is_project && !restores && !is_kept,
-                             .skips = runs_once && restores };
+    struct stack_put p = { .author = a->author,
+                           .dropped = sw_buf_str(&b->kept),
+                           .mode = restores  ? STACK_PUT_RESTORE
+                                   : is_kept ? STACK_PUT_KEEP
+                                             : STACK_PUT_DEPLOY,
+                           .keeps_replicas = item->keeps_replicas,
+                           .is_step = item->is_step,
+                           .restarts = !is_kept && restarts(b, item, member),
+                           .runs = item->is_step && a->is_project && !restores && !is_kept,
+                           .skips = runs_once && restores };
 
     /* A deploy gives a kept service only the new content of its secrets, and that must not run a job. */
-    if (p.mode == CONTROL_PUT_KEEP && (s == NULL || runs_once)) {
+    if (p.mode == STACK_PUT_KEEP && (s == NULL || runs_once)) {
         p.service = s != NULL ? s->s : NULL;
         if (s != NULL && stack_member(x->view, s->s) == NULL)
             write_member(b, key, item, &p);
@@ -128,7 +130,7 @@ static int write_service(struct batch *b, uint64_t key, bool is_kept, struct sw_
         member != NULL && member->replicas != NULL)
         spec->replicated->replicas = (uint64_t)member->replicas->value;
     b->is_full = stack_changes_relations(x->view, spec);
-    if (control_service_put(x->control, x->txn, spec, &p, err) < 0)
+    if (x->writes->service(x->writes->arg, x->txn, spec, &p, err) < 0)
         return err->code;
     if (s != NULL && s->s->stopped_with_stack)
         rollout_start(txn_edit_service(x->txn, s));
@@ -141,14 +143,14 @@ static int write_service(struct batch *b, uint64_t key, bool is_kept, struct sw_
 static int write_file(struct batch *b, const Swarm__V1__StackItem *item, struct sw_err *err)
 {
     const struct stack_step *x = b->x;
-    struct control_file f = stack_file_of(item, stack_item(x->view, item->file->content));
+    struct stack_file f = stack_file_of(item, stack_item(x->view, item->file->content));
     int outcome;
 
     f.author = x->stack->attempt->author;
-    outcome = control_data_put(x->control, x->txn, &f, err);
+    outcome = x->writes->file(x->writes->arg, x->txn, &f, err);
     if (outcome < 0)
         return sw_err_wrap(err, "%s %s", view_kind_name(f.kind), stack_file_name(&f));
-    b->is_full = outcome == CONTROL_NEW_CONTENT; /* it may have updated services of other stacks */
+    b->is_full = outcome > 0; /* it may have updated services of other stacks */
     return 0;
 }
 
@@ -189,7 +191,7 @@ static int write_items(struct batch *b, const uint64_t *keys, size_t n, bool is_
             r = write_service(b, keys[i], is_kept, err);
         } else if (item->item_case == SWARM__V1__STACK_ITEM__ITEM_FILE) {
             r = write_file(b, item, err);
-        } else if ((r = control_network_put(x->control, x->txn, item->network, err)) < 0) {
+        } else if ((r = x->writes->network(x->writes->arg, x->txn, item->network, err)) < 0) {
             (void)sw_err_wrap(err, "network %s", item->network->annotations->name);
         }
         if (r < 0)
@@ -214,6 +216,7 @@ int stack_apply(struct stack_step *x, const char **service, struct sw_err *err)
     Swarm__V1__StackAttempt *a = x->stack->attempt;
     size_t first = 0;
 
+    assert(a->phase == STACK_PHASE(APPLYING) && x->batch > 0);
     *service = "";
     if (a->n_written ==
         0) /* the request may have added a good revision, whose items are in the view only now */

@@ -2,7 +2,7 @@
  * completion.c - which services work, and which have run to their end, like a migration. */
 #include <string.h>
 
-#include "manager/api/stack/steps.h"
+#include "manager/stack/steps.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/each.h"
 #include "manager/view/job/one_off.h"

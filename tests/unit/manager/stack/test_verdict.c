@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * The table of manager/stack/README.md, row by row. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "common/base/macro.h"
+#include "manager/stack/verdict.h"
+
+#define BROKEN .finding = STACK_FAILED, .may_withdraw = true
+
+static const struct {
+    struct stack_observations o;
+    enum stack_decision decision;
+    Swarm__V1__StackFailure__Hold hold;
+} rows[] = {
+    { { .finding = STACK_READY, .is_overdue = true, .has_failed = true },
+      STACK_ACCEPT,
+      STACK_HOLD(NONE) },
+    { { .finding = STACK_PAUSED, .is_overdue = true }, STACK_PAUSE, STACK_HOLD(NONE) },
+    { { .finding = STACK_PENDING, .may_withdraw = true }, STACK_WAIT, STACK_HOLD(NONE) },
+    { { BROKEN, .has_failed = true }, STACK_WAIT, STACK_HOLD(NONE) },
+    { { .finding = STACK_FAILED }, STACK_FAIL, STACK_HOLD(NONE) },
+    { { BROKEN, .nothing_worked = true, .is_restored = true },
+      STACK_FAIL,
+      STACK_HOLD(NOTHING_WORKED) },
+    { { BROKEN, .is_restored = true, .is_not_caused = true }, STACK_FAIL, STACK_HOLD(RESTORED) },
+    { { BROKEN, .is_not_caused = true, .stated_by = "web" }, STACK_FAIL, STACK_HOLD(NOT_CAUSED) },
+    { { BROKEN, .stated_by = "web", .migrating = "migrate" }, STACK_FAIL, STACK_HOLD(STATED) },
+    { { BROKEN, .migrating = "migrate", .refused = "db" }, STACK_WAIT, STACK_HOLD(NONE) },
+    { { BROKEN, .migrating = "migrate", .is_overdue = true }, STACK_FAIL, STACK_HOLD(DATA) },
+    { { BROKEN, .converting = "db" }, STACK_FAIL, STACK_HOLD(DATA) },
+    { { BROKEN, .refused = "db" }, STACK_FAIL, STACK_HOLD(REFUSED) },
+    { { BROKEN }, STACK_WITHDRAW, STACK_HOLD(NONE) },
+    { { .finding = STACK_PENDING, .may_withdraw = true, .is_overdue = true },
+      STACK_WITHDRAW,
+      STACK_HOLD(NONE) },
+};
+
+static void first_row_that_applies_decides(void **)
+{
+    for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++) {
+        const struct stack_verdict v = stack_verdict(&rows[i].o);
+
+        if (v.decision != rows[i].decision || v.hold != rows[i].hold)
+            fail_msg("row %zu: decision %d, hold %d", i, v.decision, v.hold);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = { cmocka_unit_test(first_row_that_applies_decides) };
+
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
+}
