@@ -610,11 +610,16 @@ bool project_files_await_step(const struct orch_step *x, const struct svc *s)
     return false;
 }
 
-/* True if @t runs, and has installed its files for all of @m. */
-static bool has_installed(const struct view_task *t, const Swarm__V1__Mount *m)
+/* True if @t runs, and has installed its files for all of @m. A service outside the revision does not count: a
+ * withdrawn one may have added it, with the files of a step that has failed. */
+static bool has_installed(const struct orch_step *x, const struct view_task *t,
+                          const Swarm__V1__Mount *m)
 {
     const Swarm__V1__ContainerSpec *c = of_task(t);
+    const struct svc *s = svc_of(x, t);
 
+    if (s == NULL || s->files->rank == RANK_OTHER)
+        return false;
     for (size_t i = 0; i < c->n_mounts && i < t->t->n_decides_files; i++) {
         if (t->t->decides_files[i] && sw_project_mounts_overlap(m, c->mounts[i]) &&
             strlen(c->mounts[i]->volume_subpath) <= strlen(m->volume_subpath))
@@ -632,7 +637,7 @@ static bool gets_files(const struct slot_eval *v, const struct entry *e)
         bool has_files = e->t->decides_files[i];
 
         if (!has_files && e->vt->node != NULL && v->svc->files->rank == RANK_OTHER) {
-            node_each_task(t, e->vt->node) has_files |= has_installed(t, c->mounts[i]);
+            node_each_task(t, e->vt->node) has_files |= has_installed(v->x, t, c->mounts[i]);
         }
         if (!has_files)
             return false;
