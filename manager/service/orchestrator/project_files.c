@@ -623,7 +623,9 @@ static bool has_installed(const struct orch_step *x, const struct view_task *t,
     for (size_t i = 0; i < c->n_mounts && i < t->t->n_decides_files; i++) {
         if (t->t->decides_files[i] && sw_project_mounts_overlap(m, c->mounts[i]) &&
             strlen(c->mounts[i]->volume_subpath) <= strlen(m->volume_subpath))
-            return status_wanted(t->t) && status_state(t->t) == TASK(RUNNING);
+            /* Task.decides_files may be from before the withdrawal. */
+            return status_wanted(t->t) && status_state(t->t) == TASK(RUNNING) &&
+                   decides(x->view, s, c, c->mounts[i]);
     }
     return false;
 }
