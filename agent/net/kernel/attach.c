@@ -260,8 +260,10 @@ static int cont_inside(struct kern *k, struct kern_cont *c, const struct kern_sp
     c->has_table = s->adopt || s->a->again;
     if (r == 0)
         r = attach_inside(k, c, s->a, s->adopt, err);
-    if (r == 0 && !s->adopt)
+    if (r == 0 && !s->adopt) {
         inside_zones(k, c, s->a);
+        inside_host_name(k, c, s->a);
+    }
     return r;
 }
 

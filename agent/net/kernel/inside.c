@@ -350,6 +350,40 @@ void inside_zones(struct kern *k, const struct kern_cont *c, const struct net_at
                  c->id, err.msg);
 }
 
+/* The first of those that hosts_file() gives the name. Return: 0 if there is none. */
+static uint32_t host_name_address(const struct net_result *r)
+{
+    for (const struct net_iface *i = r->ifaces; i < r->ifaces + r->n_ifaces; i++) {
+        if (i->network != 0 && !i->ingress && i->addr != 0)
+            return i->addr;
+    }
+    return 0;
+}
+
+void inside_host_name(struct kern *k, const struct kern_cont *c, const struct net_attach *a)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    const struct kern_port *mesh = kern_mesh_port(c);
+    const uint32_t named = host_name_address(&c->result);
+    const uint32_t own = named != 0 ? named : c->egress_addr;
+    const size_t n_ports = named != 0 && c->egress_addr != 0 ? a->n_ports : 0;
+    struct sw_err err;
+
+    if (!c->is_task || c->https_proxy || own == 0 || (mesh == NULL && n_ports == 0))
+        return;
+    rules_host_name_table(&b);
+    if (mesh != NULL)
+        rules_host_name(&b, mesh->addr, 0, own);
+    for (size_t i = 0; i < n_ports; i++) {
+        if (a->ports[i].proto == NET_TCP)
+            rules_host_name(&b, c->egress_addr, a->ports[i].target, own);
+    }
+    if (kern_nft_here(k, &b, &err) < 0)
+        log_warn("a server that listens only on the address of its host name will not be reached "
+                 "container=%.12s error=%s",
+                 c->id, err.msg);
+}
+
 int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err)
 {
     const struct kern_port *mesh = kern_mesh_port(c);

@@ -20,6 +20,10 @@
  * is only logged, because most clients do not depend on them. */
 void inside_zones(struct kern *k, const struct kern_cont *c, const struct net_attach *a);
 
+/** inside_host_name() - let the published ports and routes of a task reach a server that listens only on the address of
+ * its host name. A failure is only logged. */
+void inside_host_name(struct kern *k, const struct kern_cont *c, const struct net_attach *a);
+
 /** inside_rules() - replace the container's rules, except those of the resolver. Return: 0 or
  * -errno, after which it is dirty. */
 [[nodiscard]] int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err);

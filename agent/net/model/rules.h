@@ -61,6 +61,10 @@ void rules_return(struct sw_buf *b, const char *ifname,
 /** rules_return_only() - after rules_return(): the task may open no connection on @ifname.
  * @ip6: the interface has an IPv6 address, so add the rule for IPv6 too. */
 void rules_return_only(struct sw_buf *b, const char *ifname, bool ip6);
+/** rules_host_name() - pass a TCP connection for @from on to @own, the address of the task's host name, if nothing
+ * listens on @from. @port: 0 for all. Call rules_host_name_table() first. */
+void rules_host_name(struct sw_buf *b, uint32_t from, uint16_t port, uint32_t own);
+void rules_host_name_table(struct sw_buf *b);
 /** rules_return_link() - the rules that record and replace MACs for rules_return(). */
 void rules_return_link(struct sw_buf *b, const char *ifname);
 /** rules_return_routed() - the alternative to rules_return_link() for a task that has a route to each

@@ -19,6 +19,7 @@
 #define N "netdev swarm "
 #define R "inet swarm_return "
 #define Z "inet swarm_zones "
+#define H "ip swarm_host_name "
 
 uint32_t rules_mark(uint32_t node_addr)
 {
@@ -114,6 +115,27 @@ void rules_return_zones(struct sw_buf *b, const char *ifname)
     for (size_t i = 0; i < SW_ARRAY_LEN(matches); i++)
         sw_buf_printf(b, "add rule " Z "track %s ct original zone set @ll,80,16 accept\n",
                       matches[i]);
+}
+
+/* A container of Compose has one address, so a server may listen on that of its host name, as Next.js does. Published ports
+ * and routes lead to another one here. The socket expression ends its rule if no socket would receive the packet. */
+void rules_host_name_table(struct sw_buf *b)
+{
+    sw_buf_puts(b, "add table " H "\n"
+                   "add chain " H "divert { type nat hook prerouting priority -99 ; }\n"
+                   "flush chain " H "divert\n"
+                   "add rule " H "divert socket wildcard 1 accept\n"
+                   "add rule " H "divert socket wildcard 0 accept\n");
+}
+
+void rules_host_name(struct sw_buf *b, uint32_t from, uint16_t port, uint32_t own)
+{
+    sw_buf_printf(b, "add rule " H "divert ip daddr %s ", sw_ip4_text(from).s);
+    if (port != 0)
+        sw_buf_printf(b, "tcp dport %u", port);
+    else
+        sw_buf_puts(b, "meta l4proto tcp");
+    sw_buf_printf(b, " dnat to %s\n", sw_ip4_text(own).s);
 }
 
 /* tcp_fwmark_accept is on in these namespaces: a connection's socket takes the mark of its first
