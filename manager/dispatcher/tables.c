@@ -8,7 +8,9 @@
 #include <strings.h>
 
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 #include "common/rules/label.h"
+#include "common/rules/service/update.h"
 #include "common/rules/settings/settings.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/hostname.h"
@@ -128,6 +130,18 @@ static bool is_way_of_stack(const struct view *v, const struct view_task *t, uin
     return !has_own || is_network_of_stack(view_network(v, network), t->service->s->spec);
 }
 
+static uint32_t stop_s(const struct view_task *t)
+{
+    const Swarm__V1__TaskSpec *spec = view_task_spec(t, nullptr);
+
+    if (status_wanted(t->t) || status_state(t->t) < SWARM__V1__TASK_STATE__TASK_STARTING ||
+        view_task_is_away(t) || spec == nullptr)
+        return 0;
+    return (uint32_t)SW_MIN(status_longest_stop_ns(view_task_service(t), spec->container) /
+                                SW_NS_PER_S,
+                            SW_UPDATE_STOP_MAX_S);
+}
+
 Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view *v, const struct view_task *t,
                                             const Swarm__V1__NetworkAttachment *at)
 {
@@ -143,6 +157,7 @@ Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view *v, const struct v
     e->addr = at->addr;
     e->serving = tables_task_serves(t->t) && !view_task_is_away(t) && !is_about_to_stop(t);
     e->starting = task_is_starting(t->t) && !view_task_is_away(t);
+    e->stop_s = stop_s(t);
     e->awaits_ports = !e->serving && status_wanted(t->t) &&
                       (t->t->n_awaited_ports > 0 || t->t->status->n_listening > 0);
     if (hostname_of_task(t, &hostname, &err) == -ENOMEM)
@@ -197,7 +212,9 @@ bool tables_service_attaches(const struct view *v, const Swarm__V1__Service *s, 
                              bool ingress)
 {
     return attachment_spec(s, network) != NULL || vip_on(s, network) != 0 ||
-           (ingress && s->n_routes > 0 && tables_service_is_replacing(v, s));
+           (ingress &&
+            (s->n_routes > 0 || (s->spec->endpoint != NULL && s->spec->endpoint->routed)) &&
+            tables_service_is_replacing(v, s));
 }
 
 Swarm__V1__NetworkService *tables_handover(const Swarm__V1__StackHandover *h)

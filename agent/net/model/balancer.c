@@ -42,8 +42,9 @@ struct frontend {
     size_t n;
     struct sw_prefix subnet6;
     uint16_t port;
-    bool refused;    /* it is in the set "refused" */
-    bool waits;      /* it was added to the set "waiting", where it may have expired */
+    bool refused; /* it is in the set "refused" */
+    uint32_t
+        wait_s; /* with which it was added to the set "waiting", where it may have expired; or 0 */
     uint32_t picker; /* 0: none */
     struct sw_list retired;
     char key[];
@@ -276,14 +277,19 @@ static void frontend_refuse(const struct balancer *b, struct frontend *f, bool r
 }
 
 /* Deleting an element that has expired would fail, so it is added first. */
-static void frontend_wait(const struct balancer *b, struct frontend *f, bool waits,
+static void frontend_wait(const struct balancer *b, struct frontend *f, uint32_t wait_s,
                           struct sw_buf *out)
 {
-    if (f->waits != waits)
-        sw_buf_printf(out, "add element %s waiting { %s }\n", b->spec->table, f->key);
-    if (f->waits && !waits)
-        sw_buf_printf(out, "delete element %s waiting { %s }\n", b->spec->table, f->key);
-    f->waits = waits;
+    const char *t = b->spec->table;
+
+    if (f->wait_s == wait_s)
+        return;
+    if (f->wait_s != 0)
+        sw_buf_printf(out, "add element %s waiting { %s }\ndelete element %s waiting { %s }\n", t,
+                      f->key, t, f->key);
+    if (wait_s != 0)
+        sw_buf_printf(out, "add element %s waiting { %s timeout %us }\n", t, f->key, wait_s);
+    f->wait_s = wait_s;
 }
 
 static struct frontend *frontend_get(struct balancer *b, const char *key)
@@ -308,7 +314,7 @@ void balancer_set(struct balancer *b, const char *key, const struct balancer_bac
     sw_list_del(&f->retired);
     frontend_change(b, f, backends, out);
     frontend_refuse(b, f, f->n == 0, out);
-    frontend_wait(b, f, backends->waits, out);
+    frontend_wait(b, f, backends->wait_s, out);
 }
 
 void balancer_retire(struct balancer *b, const char *key)
@@ -329,7 +335,7 @@ void balancer_sweep(struct balancer *b, struct sw_buf *out)
 
         frontend_change(b, f, &none, out);
         frontend_refuse(b, f, false, out);
-        frontend_wait(b, f, false, out);
+        frontend_wait(b, f, 0, out);
         frontend_free(sw_strmap_del(&b->frontends, f->key));
     }
 }

@@ -11,7 +11,7 @@
  *
  * For a frontend in the set "waiting", the chain drops each SYN instead. That leaves no conntrack entry,
  * so the client's retransmission is balanced anew. The kernel removes the element after
- * SW_UPDATE_WAIT_S, also if swarmd is stopped. */
+ * its time, also if swarmd is stopped. */
 #ifndef SWARM_AGENT_NET_MODEL_BALANCER_H
 #define SWARM_AGENT_NET_MODEL_BALANCER_H
 
@@ -57,8 +57,8 @@ struct balancer_backends {
     size_t n;
     struct sw_prefix subnet6; /* if it is set, the backends are sw_ip6_embed() of @addrs */
     uint16_t port;            /* 0: the backend type has no port */
-    bool
-        waits; /* @n is 0, and new TCP connections are to wait; the limit begins when this becomes true */
+    /* Unless it is 0, @n is 0 and new TCP connections are to wait. The time begins when this value changes. */
+    uint32_t wait_s;
 };
 
 /** balancer_start() - forget all frontends, and append the objects of an empty balancer to @out

@@ -178,10 +178,10 @@ static void ports_set(struct sw_buf *b, struct balancer *lb, size_t family, cons
     struct balancer_backends backends = { .addrs = s->backends, .n = s->n_backends };
 
     if (family == RULES_IP6)
-        backends = (struct balancer_backends){ s->backends6, s->n_backends6, t->subnet6, 0, false };
+        backends = (struct balancer_backends){ s->backends6, s->n_backends6, t->subnet6, 0, 0 };
     for (size_t i = 0; i < s->n_ports; i++) {
         backends.port = s->ports[i].target;
-        backends.waits = s->waits && s->ports[i].proto == IPPROTO_TCP;
+        backends.wait_s = s->ports[i].proto == IPPROTO_TCP ? s->wait_s : 0;
         if (!port_has_family(&s->ports[i], family))
             continue;
         balancer_set(lb, port_key(&s->ports[i], family).s, &backends, b);

@@ -330,7 +330,7 @@ void rules_vip(struct sw_buf *b, struct rules_balancers *lb, const struct rules_
             const struct vip_keys keys = vip_keys(net, new, s, family);
             struct balancer_backends backends = { .addrs = s->backends,
                                                   .n = s->n_backends,
-                                                  .waits = s->waits };
+                                                  .wait_s = s->wait_s };
 
             if (family == RULES_IP6)
                 backends.subnet6 = new->subnet6;

@@ -53,10 +53,11 @@ struct table_port {
 
 struct table_service {
     uint64_t key;
-    bool removed;      /* only its VIP is left, for the connections to its remaining endpoints */
-    bool waits;        /* it is being replaced and has no backend, so new connections wait */
-    uint32_t vip;      /* 0: none */
-    struct sw_ip vip6; /* a static address besides table_ip6() of @vip; or empty */
+    bool removed; /* only its VIP is left, for the connections to its remaining endpoints */
+    uint32_t
+        wait_s; /* for so long new connections wait, because it is being replaced and has no backend; or 0 */
+    uint32_t vip;             /* 0: none */
+    struct sw_ip vip6;        /* a static address besides table_ip6() of @vip; or empty */
     const uint32_t *backends; /* the endpoints that get new connections, ascending */
     size_t n_backends;
     const uint32_t *backends6; /* ingress only: likewise among the nodes that have IPv6 */

@@ -135,6 +135,7 @@ static void endpoint_set(struct table_index *x, const Swarm__V1__NetworkEndpoint
     e->serving = m->serving;
     e->fallback = m->fallback;
     e->listens = m->listens;
+    e->stop_s = m->stop_s;
     e->at = addr_get(x, m->addr);
     e->node = node_get(x, m->node);
     e->service = service_get(x, m->service);

@@ -45,6 +45,7 @@ struct index_endpoint {
     struct index_node *node;
     struct index_service *service;
     struct sw_list of_addr, of_node, of_service;
+    uint32_t stop_s;
     bool serving, fallback, listens;
     char task_id[];
 };

@@ -4,6 +4,8 @@
 
 #include "agent/net/model/table_index_priv.h"
 #include "common/base/compare.h"
+#include "common/base/macro.h"
+#include "common/rules/service/update.h"
 
 /* The arrays of a struct table while they grow. */
 struct lists {
@@ -198,6 +200,17 @@ static size_t add_backends(const struct table_index *x, const struct index_servi
     return (out->backends.len - start) / sizeof(uint32_t);
 }
 
+static uint32_t wait_s(const struct index_service *s)
+{
+    uint32_t stop_s = 0;
+
+    sw_list_each(l, &s->endpoints)
+    {
+        stop_s = SW_MAX(stop_s, sw_list_entry(l, struct index_endpoint, of_service)->stop_s);
+    }
+    return SW_UPDATE_WAIT_S + SW_MIN(stop_s, SW_UPDATE_STOP_MAX_S);
+}
+
 static void add_service(const struct table_index *x, const struct index_service *s,
                         struct lists *out)
 {
@@ -213,7 +226,8 @@ static void add_service(const struct table_index *x, const struct index_service 
         service.n_backends = add_backends(x, s, false, out);
     if (s->n_ports > 0)
         service.n_backends6 = add_backends(x, s, true, out);
-    service.waits = s->listed && s->replacing && service.n_backends == 0;
+    if (s->listed && s->replacing && service.n_backends == 0)
+        service.wait_s = wait_s(s);
     sw_buf_add(&out->services, &service, sizeof(service));
 }
 

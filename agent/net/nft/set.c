@@ -81,7 +81,21 @@ struct element {
     struct nft_interval key;
     struct nft_value data;
     struct nft_verdict verdict;
+    uint32_t timeout_ms; /* 0: that of the set */
 };
+
+static uint32_t parse_duration_ms(struct nft_parser *p)
+{
+    static const struct nft_symbol units[] = {
+        { "s", 1000 }, { "m", 60 * 1000 }, { "h", 3600 * 1000 }, { "d", 86400 * 1000 }, { 0 },
+    };
+    uint32_t unit, ms;
+    uint32_t number = nft_parse_quantity(p, units, &unit);
+
+    if (ckd_mul(&ms, number, unit))
+        nft_fail(p, "the duration is too long");
+    return ms;
+}
 
 static bool is_verdict_map(const struct nft_set *set)
 {
@@ -91,6 +105,8 @@ static bool is_verdict_map(const struct nft_set *set)
 static void parse_element(struct nft_parser *p, const struct nft_set *set, struct element *e)
 {
     *e = (struct element){ .key = nft_parse_interval(p, &set->key) };
+    if (nft_accept(p, "timeout"))
+        e->timeout_ms = parse_duration_ms(p);
     if (set->data.n == 0)
         return;
     nft_expect(p, ":");
@@ -124,6 +140,8 @@ static void put_element(struct sw_buf *b, const struct nft_set *set, const struc
     struct nft_value end = e->key.last;
 
     nft_put_value(b, NFTA_SET_ELEM_KEY, &e->key.first);
+    if (e->timeout_ms != 0)
+        nft_put_u64(b, NFTA_SET_ELEM_TIMEOUT, e->timeout_ms);
     if (is_verdict_map(set))
         nft_put_verdict(b, NFTA_SET_ELEM_DATA, &e->verdict);
     else if (set->data.n > 0)
@@ -238,19 +256,6 @@ static void put_declaration(struct nft_parser *p, const struct declaration *d)
     }
     nft_put_userdata(p, set, &d->key_typeof, &d->data_typeof);
     nft_message_end(p);
-}
-
-static uint32_t parse_duration_ms(struct nft_parser *p)
-{
-    static const struct nft_symbol units[] = {
-        { "s", 1000 }, { "m", 60 * 1000 }, { "h", 3600 * 1000 }, { "d", 86400 * 1000 }, { 0 },
-    };
-    uint32_t unit, ms;
-    uint32_t number = nft_parse_quantity(p, units, &unit);
-
-    if (ckd_mul(&ms, number, unit))
-        nft_fail(p, "the duration is too long");
-    return ms;
 }
 
 static void parse_option(struct nft_parser *p, struct declaration *d)

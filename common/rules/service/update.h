@@ -6,8 +6,10 @@
 
 #include "common/rules/settings/settings.h"
 
-/* How long new connections wait after a service that is being replaced has lost its last task. */
-#define SW_UPDATE_WAIT_S 60
+/* How long new connections wait after a service that is being replaced has lost its last task. While that is still
+ * stopping, the time that this may take is added, up to SW_UPDATE_STOP_MAX_S. */
+#define SW_UPDATE_WAIT_S     60
+#define SW_UPDATE_STOP_MAX_S 3600
 
 struct sw_update_settings {
     int64_t deadline_ns;  /* 0: none */

@@ -8,6 +8,7 @@
 #include "common/base/id.h"
 #include "common/base/ip.h"
 #include "common/base/list.h"
+#include "common/base/macro.h"
 #include "common/base/strs.h"
 #include "common/crypto/secret.h"
 #include "common/rules/service/update.h"
@@ -18,6 +19,7 @@ struct service { /* exists while it has endpoints or targets, or is being replac
     uint64_t key;
     bool replacing;
     int64_t wait_until_s; /* wall clock; 0: its requests do not wait */
+    uint32_t stop_s;      /* the part of that time which is for tasks that are stopping */
     struct sw_list endpoints;
     struct sw_strs targets;
     struct proxy_group group;
@@ -26,7 +28,7 @@ struct service { /* exists while it has endpoints or targets, or is being replac
 struct endpoint {
     struct sw_list link; /* service.endpoints */
     uint64_t service, node, task;
-    uint32_t addr;
+    uint32_t addr, stop_s;
     bool serving;
     enum proxy_server_state state;
     char hash[2 * HASH_BYTES + 1];
@@ -89,6 +91,7 @@ static void put_endpoint(struct proxy_servers *s, const Swarm__V1__NetworkEndpoi
     e->task = from->task;
     e->addr = from->addr;
     e->serving = from->serving;
+    e->stop_s = SW_MIN(from->stop_s, SW_UPDATE_STOP_MAX_S);
     /* A server never changes its address, even if restored managers use the task's key again. */
     sw_sha256(identity, strlen(identity), digest);
     sw_hex(digest, HASH_BYTES, e->hash);
@@ -177,15 +180,20 @@ static void choose_states(const struct proxy_servers *s, struct service *service
 static void choose_wait(const struct proxy_servers *s, struct service *service)
 {
     bool waits = service->replacing;
+    uint32_t stop_s = 0;
 
     sw_list_each(l, &service->endpoints)
     {
-        waits = waits && !sw_list_entry(l, struct endpoint, link)->serving;
+        const struct endpoint *e = sw_list_entry(l, struct endpoint, link);
+
+        waits = waits && !e->serving;
+        stop_s = SW_MAX(stop_s, e->stop_s);
     }
     if (!waits)
         service->wait_until_s = 0;
-    else if (service->wait_until_s == 0)
-        service->wait_until_s = s->wall_s + SW_UPDATE_WAIT_S;
+    else if (service->wait_until_s == 0 || stop_s != service->stop_s)
+        service->wait_until_s = s->wall_s + stop_s + SW_UPDATE_WAIT_S;
+    service->stop_s = stop_s;
 }
 
 static void put_servers(struct proxy_items *items, struct service *service, const char *target)

@@ -182,6 +182,28 @@ static void requests_wait_from_before_the_old_task_goes_until_the_new_one_serves
     EXPECT(f, "del map values 7-80-0\n");
 }
 
+static void wait_begins_again_when_the_old_task_has_stopped(void **state)
+{
+    struct fixture *f = *state;
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__NetworkTableDiff *d = pb_new(&swarm__v1__network_table_diff__descriptor);
+    Swarm__V1__NetworkEndpoint *e = pb_new(&swarm__v1__network_endpoint__descriptor);
+
+    route(f, "a.test", "", 80);
+    no_task(f, true, 1000);
+    pb_set_string(&e->task_id, "old");
+    e->service = 7;
+    e->addr = 0x0a000009;
+    e->stop_s = 120;
+    pb_add(&d->n_endpoints, &d->endpoints, e);
+    proxy_desired_on_table(&f->desired, d);
+    (void)settle(f);
+    assert_string_equal(proxy_items_get(&f->desired.items, PROXY_VALUE, "7-80-0"), "1180");
+    no_task(f, true, 1100);
+    (void)settle(f);
+    assert_string_equal(proxy_items_get(&f->desired.items, PROXY_VALUE, "7-80-0"), "1160");
+}
+
 static void backend_is_reused_only_after_a_minute(void **state)
 {
     struct fixture *f = *state;
@@ -281,6 +303,7 @@ int main(void)
         T(specific_routes_are_added_first_and_removed_last),
         T(new_task_is_enabled_before_the_old_one_is_disabled),
         T(requests_wait_from_before_the_old_task_goes_until_the_new_one_serves),
+        T(wait_begins_again_when_the_old_task_has_stopped),
         T(backend_is_reused_only_after_a_minute),
         T(commands_do_not_grow_with_the_number_of_routes),
         T(all_uploads_precede_readiness_and_the_removal_of_certificates),
