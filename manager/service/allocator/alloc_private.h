@@ -76,7 +76,8 @@ struct allocator {
     uint64_t ports[3][65536 / 64]; /* published on all addresses */
     struct sw_map host_ips;        /* the other ports: host_ips.c */
     struct sw_map static_vips; /* IPv4 address -> how many services and stack items ask for it */
-    uint64_t ingress;          /* key of the ingress network, 0: none */
+    struct sw_map with_former_vips; /* the services that keep one, by rule 7 */
+    uint64_t ingress;               /* key of the ingress network, 0: none */
     /* Enlarging the ingress network was checked, or tried, and nothing has changed since that could
      * give another result. */
     bool growth_checked, growth_tried;

@@ -192,6 +192,9 @@ static void note_task(struct allocator *a, const Swarm__V1__Task *before,
     }
     if (before != NULL && (after == NULL || status_ended(after)))
         wake_replacement(a, before->meta->key);
+    if (before != NULL && (after == NULL || status_ended(after)) &&
+        sw_map_del(&a->with_former_vips, before->service) != NULL)
+        keys_push(&a->dirty_services, before->service);
     if (after != NULL && status_state(after) == SWARM__V1__TASK_STATE__TASK_NEW &&
         status_wanted(after) && before == NULL)
         keys_push(&a->dirty_tasks, after->meta->key);
@@ -443,6 +446,7 @@ void alloc_cache_clear(struct allocator *a)
     sw_map_fini(&a->nodes);
     sw_map_fini(&a->vnis);
     sw_map_fini(&a->static_vips);
+    sw_map_fini(&a->with_former_vips);
     alloc_host_ips_clear(a);
     keys_fini(&a->dirty_nets);
     keys_fini(&a->dirty_services);

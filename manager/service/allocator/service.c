@@ -5,8 +5,10 @@
 
 #include "common/base/alloc.h"
 #include "manager/service/allocator/alloc_private.h"
+#include "manager/view/each.h"
 #include "manager/view/network/static_vip.h"
 #include "manager/view/predicates.h"
+#include "manager/view/stack/compose.h"
 #include "proto/pb.h"
 
 static bool is_ingress(const Swarm__V1__PortConfig *p)
@@ -209,6 +211,33 @@ static bool add_vips(struct alloc_step *s, const struct view_service *vs,
     return !endpoint_needs_ingress(next->spec) || add_vip(s, vs, s->a->ingress, old, next, why);
 }
 
+static bool has_task_on(const struct view_service *vs, uint64_t network)
+{
+    service_each_task(t, vs)
+    {
+        for (size_t i = 0; i < t->t->n_networks && !status_ended(t->t); i++) {
+            if (t->t->networks[i]->network == network)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Rule 7. */
+static void keep_former_vips(const struct alloc_step *s, const struct view_service *vs,
+                             const Swarm__V1__Endpoint *old, Swarm__V1__Endpoint *next)
+{
+    for (size_t i = 0; old != NULL && i < old->n_vips && next->n_vips > 0; i++) {
+        const uint64_t network = old->vips[i]->network;
+
+        if (network == s->a->ingress || vip_on(next, network) != 0 ||
+            !compose_applies(vs->s->spec) || !has_task_on(vs, network))
+            continue;
+        pb_add(&next->n_vips, &next->vips, pb_clone(old->vips[i]));
+        sw_map_set(&s->a->with_former_vips, vs->o->key, s->a);
+    }
+}
+
 static Swarm__V1__Endpoint *blank(const Swarm__V1__ServiceSpec *spec)
 {
     Swarm__V1__Endpoint *e = pb_new(&swarm__v1__endpoint__descriptor);
@@ -300,6 +329,7 @@ bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct s
         }
         return false;
     }
+    keep_former_vips(s, vs, old, next);
     if (!pb_equal(old, next) && (old != NULL || next->spec != NULL || next->n_vips > 0))
         store_endpoint(s, vs, sw_steal(next));
     return true;

@@ -170,8 +170,8 @@ bool restart_is_return(const struct slot_eval *v, const struct entry *newest);
 bool succeed_may_stop(const struct slot_eval *v, const struct entry *old, const struct entry *next);
 /** succeed_is_stuck() - true if no node can take @next, or there is no address for it. */
 bool succeed_is_stuck(const struct entry *next);
-/** succeed_starts_first() - update_start_first(), unless that order is a default and @old may write to a VOLUME of
- * its image, which its replacement would mount too. */
+/** succeed_starts_first() - update_start_first(), unless that order is a default and @old listens on no port, or may
+ * write to a VOLUME of its image, which its replacement would mount too. */
 bool succeed_starts_first(const struct svc *s, const struct entry *old);
 /** succeed_for_address() - if @next gets no address because the network is full, mark it as in
  * place, so that the old task stops first and frees one. The scheduler handles the other in-place

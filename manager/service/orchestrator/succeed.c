@@ -13,10 +13,12 @@
 #include "common/rules/service/volume.h"
 #include "common/rules/service/volume_name.h"
 #include "manager/service/orchestrator/dependency.h"
+#include "manager/service/orchestrator/left_network.h"
 #include "manager/service/orchestrator/project_files.h"
 #include "manager/service/orchestrator/step.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/slot_mount.h"
+#include "manager/view/stack/compose.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/replicated/tasks.h"
 
@@ -66,6 +68,15 @@ static bool has_image_volume(const struct entry *e, const struct sw_labels *labe
     return false;
 }
 
+/* A scheduler that another service depends on must not run twice. Without the label, no ports are reported. */
+static bool takes_requests(const struct svc *s, const struct entry *old)
+{
+    const Swarm__V1__Annotations *a = s->msg->spec->annotations;
+
+    return compose_is_server(s->msg->spec, old->t) || view_label(a, SW_LABEL_EXPOSE) != nullptr ||
+           !status_watches_ports(a);
+}
+
 bool succeed_starts_first(const struct svc *s, const struct entry *old)
 {
     struct sw_labels labels;
@@ -73,14 +84,16 @@ bool succeed_starts_first(const struct svc *s, const struct entry *old)
     if (!update_start_first(s))
         return false;
     labels = service_labels_only(s->msg->spec->annotations);
-    return !has_image_volume(old, &labels) ||
+    return (!has_image_volume(old, &labels) && takes_requests(s, old)) ||
            !sw_setting_value(SW_LABEL_DEFAULT_ORDER, sw_label_get(&labels, SW_LABEL_DEFAULT_ORDER));
 }
 
 bool succeed_may_stop(const struct slot_eval *v, const struct entry *old, const struct entry *next)
 {
-    if (status_current_state(next->t) == SWARM__V1__TASK_STATE__TASK_RUNNING || !is_placed(old->t))
+    if (!is_placed(old->t))
         return true;
+    if (status_current_state(next->t) == SWARM__V1__TASK_STATE__TASK_RUNNING)
+        return !left_network_keeps(v, old, next);
     if (old->t->desired != SWARM__V1__TASK_STATE__TASK_READY && dependency_is_unmet(v, next))
         return false;
     if (next->t->in_place)
@@ -102,7 +115,8 @@ bool succeed_may_return(const struct orch_step *x, const struct svc *s, const st
 static int64_t longest_wait(const struct slot_eval *v, const struct entry *old)
 {
     const Swarm__V1__TaskSpec *spec = view_task_spec(old->vt, NULL);
-    int64_t grace = status_stop_grace_ns(spec != NULL ? spec->container : NULL);
+    int64_t grace =
+        status_longest_stop_ns(view_task_service(old->vt), spec != NULL ? spec->container : NULL);
     int64_t stop_requested_ns =
         old->t->desired != old->vt->t->desired ? v->x->now_ns : (int64_t)old->t->meta->updated_ns;
 
