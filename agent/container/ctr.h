@@ -242,8 +242,9 @@ void ctr_stop(struct ctr *ctr, int64_t grace_ms);
 /** ctr_set_draining() - while @draining is true, other nodes may still route to the container, and
  * the stop signal of ctr_stop() waits for up to CTR_DRAIN_MAX_MS. Legal before and during the stop. */
 void ctr_set_draining(struct ctr *ctr, bool draining);
-/** ctr_await_requests() - within the same limit, that signal also waits while a connection to the container has a
- * request in progress, and the exit waits as in monitor/unsent.h. Call it before ctr_stop(). */
+/** ctr_await_requests() - that signal also waits while a connection to the container has a request in progress, for up
+ * to the grace period if that is longer. The process still gets all of that period afterwards. The exit waits as in
+ * monitor/unsent.h. Call it before ctr_stop(). */
 void ctr_await_requests(struct ctr *ctr);
 /** ctr_remove() - kill the container and remove everything that was created for it. Legal in every
  * stage once adoption is over, but only once. */

@@ -15,9 +15,11 @@
  * gossip. It is all that nodes get which do not acknowledge the removal of the task. */
 #define DRAIN_MIN_MS 250
 /* After the last acknowledgement, for the requests that are already on their way to the task. */
-#define DRAIN_SETTLE_MS  150
-#define REQUESTS_POLL_MS 100
-#define STOP_RETRY_MS    1000 /* after a stop request could not be sent to the shim */
+#define DRAIN_SETTLE_MS      150
+#define REQUESTS_POLL_MS     100
+#define REQUESTS_POLL_MAX_MS 1000
+#define WAIT_PER_POLL        50
+#define STOP_RETRY_MS        1000 /* after a stop request could not be sent to the shim */
 
 /* ---- start ----------------------------------------------------------------------------------- */
 
@@ -108,12 +110,15 @@ static void send_stop(struct ctr *ctr)
 static void on_requests(void *arg, const struct ctr_listening *found)
 {
     struct ctr *ctr = arg;
+    const int64_t waited_ms = (sw_mono_ns() - ctr->delayed_ns) / SW_NS_PER_MS;
 
     ctr->requests = NULL;
     if (sw_timer_is_running(&ctr->stop_delay))
         return; /* ctr_set_draining() has set a new time */
     if (found->is_busy)
-        sw_timer_start(&ctr->stop_delay, REQUESTS_POLL_MS);
+        sw_timer_start(&ctr->stop_delay,
+                       (uint64_t)SW_MIN(SW_MAX(waited_ms / WAIT_PER_POLL, REQUESTS_POLL_MS),
+                                        REQUESTS_POLL_MAX_MS));
     else
         send_stop(ctr);
 }
@@ -126,7 +131,7 @@ void ctr_on_stop_delay(void *arg)
 
     ctr_listening_cancel(sw_steal(ctr->requests));
     if (ctr->awaits_requests && ctr->delayed_ns != 0 &&
-        sw_mono_ns() - ctr->delayed_ns < CTR_DRAIN_MAX_MS * SW_NS_PER_MS)
+        (sw_mono_ns() - ctr->delayed_ns) / SW_NS_PER_MS < SW_MAX(ctr->grace_ms, CTR_DRAIN_MAX_MS))
         ctr->requests = ctr_listening_query(ctr, true, on_requests, ctr);
     if (ctr->requests == NULL)
         send_stop(ctr);

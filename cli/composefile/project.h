@@ -19,8 +19,9 @@ struct project_options {
     const struct compose_world *world;
     /* If set, receives the sources of the writable bind mounts of services in inactive profiles. */
     struct strv *inactive_writable;
-    /* If set, they receive the keys of those services, and of the ones whose "expose" is ignored. */
-    struct strv *inactive, *exposing;
+    struct strv *inactive; /* if set, receives the keys of those services */
+    /* If set, it receives the items of each "expose" that is ignored, joined by commas, under the key of the service. */
+    json_t *exposed;
 };
 
 /**

@@ -420,6 +420,18 @@ static int resolve_service(struct resolver *s, struct yn *service)
     return use_sources(s, yn_at(service, "build.secrets"), "secrets");
 }
 
+static void note_exposed(const struct project_options *o, const char *key, const struct yn *expose)
+{
+    SW_CLEANUP(strv_fini) struct strv items = { 0 };
+    SW_CLEANUP(sw_free_ptr) char *text = nullptr;
+
+    for (size_t i = 0; o->exposed != nullptr && i < yn_count(expose); i++)
+        strv_add(&items, yn_text(expose->items[i].value));
+    text = strv_join(&items, ",");
+    if (items.n > 0)
+        json_object_set_new(o->exposed, key, json_string(text));
+}
+
 int resolve_project(struct yn *root, const struct project_options *o, json_t *inactive,
                     struct sw_err *err)
 {
@@ -435,8 +447,7 @@ int resolve_project(struct yn *root, const struct project_options *o, json_t *in
     if (apply_profiles(&s) < 0)
         return err->code;
     for (size_t i = 0; i < s.services->n; i++) {
-        if (o->exposing != NULL && yn_count(yn_get(s.services->items[i].value, "expose")) > 0)
-            strv_add(o->exposing, s.services->items[i].key);
+        note_exposed(o, s.services->items[i].key, yn_get(s.services->items[i].value, "expose"));
         if (resolve_service(&s, s.services->items[i].value) < 0)
             return err->code;
     }

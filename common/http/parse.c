@@ -9,6 +9,7 @@
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/base/text.h"
+#include "common/http/status_line.h"
 
 void http_parser_init(struct http_parser *p)
 {
@@ -52,6 +53,28 @@ static int parse_status(const char *line, int *status, struct sw_err *err)
         return bad(err, "status line");
     *status = (line[9] - '0') * 100 + (line[10] - '0') * 10 + (line[11] - '0');
     return *status < 100 ? bad(err, "status code") : 0;
+}
+
+int http_final_status(const char *text)
+{
+    bool is_status_line = true;
+    struct sw_err ignored;
+
+    for (const char *end; (end = strchr(text, '\n')) != nullptr; text = end + 1) {
+        const size_t len = strcspn(text, "\r\n");
+        char line[sizeof("HTTP/1.1 200 ")] = "";
+        int status = 0;
+
+        if (is_status_line) {
+            memcpy(line, text, SW_MIN(len, sizeof(line) - 1));
+            if (parse_status(line, &status, &ignored) < 0)
+                return SW_E_PROTOCOL;
+        }
+        if (status >= 200 || status == 101)
+            return status;
+        is_status_line = len == 0;
+    }
+    return 0;
 }
 
 static int parse_header(char *line, struct http_header *h, struct sw_err *err)

@@ -4,12 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/rules/service/project_labels.h"
-#include "common/rules/settings/settings.h"
+#include "common/rules/route.h"
+#include "common/rules/service/answer.h"
 #include "manager/view/job/one_off.h"
 #include "manager/view/names.h"
 #include "manager/view/revision.h"
-#include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/unknown_image.h"
 #include "proto/pb.h"
@@ -65,6 +64,8 @@ void assign_view_own(struct assign_view *a, const struct view_task *t)
     a->task.ports = task->ports;
     a->task.n_awaited_ports = task->n_awaited_ports;
     a->task.awaited_ports = task->awaited_ports;
+    a->task.expectation = task->expectation;
+    a->task.question = task->question;
     a->task.n_generic = task->n_assigned_generic;
     a->task.generic = task->assigned_generic;
     if (task->replica != NULL) {
@@ -106,6 +107,8 @@ bool assign_differs(const Swarm__V1__Task *before, const Swarm__V1__Task *after)
     if (before->desired != after->desired || before->node != after->node ||
         before->n_networks != after->n_networks || before->n_ports != after->n_ports)
         return true;
+    if (before->question != after->question || !pb_equal(before->expectation, after->expectation))
+        return true;
     if (strcmp(before->restart_wait, after->restart_wait) != 0 ||
         before->n_decides_files != after->n_decides_files)
         return true;
@@ -121,19 +124,34 @@ bool assign_differs(const Swarm__V1__Task *before, const Swarm__V1__Task *after)
     return claims_differ(before->volume, after->volume);
 }
 
-static bool reports_ports(const Swarm__V1__Service *s)
+/* A node repeats the check of a route that has no good answer, and must stop when the route is gone. */
+static bool lacks_route_of(const Swarm__V1__Annotations *a, const Swarm__V1__Annotations *other)
 {
-    const struct sw_labels labels = service_labels_only(s->spec->annotations);
+    for (size_t i = 0; i < other->n_labels; i++) {
+        const Swarm__V1__Label *l = other->labels[i];
+        const char *value;
 
-    return sw_setting_value(SW_LABEL_LISTEN_TIMEOUT,
-                            sw_label_get(&labels, SW_LABEL_LISTEN_TIMEOUT)) > 0;
+        if (!sw_route_is_label(l->key) && strcmp(l->key, SW_LABEL_EXPECTED_STATUS) != 0)
+            continue;
+        value = view_label(a, l->key);
+        if (value == nullptr || strcmp(value, l->value) != 0)
+            return true;
+    }
+    return false;
+}
+
+static bool checks_differ(const Swarm__V1__Annotations *a, const Swarm__V1__Annotations *b)
+{
+    if (status_watches_ports(a) != status_watches_ports(b))
+        return true;
+    return status_watches_ports(a) && (lacks_route_of(a, b) || lacks_route_of(b, a));
 }
 
 bool assign_reloads(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
 {
     if (before == NULL || after == NULL || before->spec == NULL || after->spec == NULL)
         return false;
-    if (reports_ports(before) != reports_ports(after))
+    if (checks_differ(before->spec->annotations, after->spec->annotations))
         return true;
     for (size_t i = 0; i < revision_refs(after->spec->task); i++) {
         struct revision_ref ref = revision_ref_at(after->spec->task, i);

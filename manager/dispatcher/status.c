@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "common/rules/route.h"
 #include "common/rules/task_status.h"
 #include "manager/dispatcher/write_limit.h"
 #include "manager/view/status.h"
@@ -21,11 +22,12 @@
 #define BATCH_BYTES_MAX (512 * 1024)
 #define LOOK_MAX        4000 /* held entries examined by one status_queue_look() */
 
-#define BYTES_MAX   4096 /* size limit of a status without its ports and data */
-#define PORT_BYTES  128  /* allowance per port besides its name, for both address families */
-#define TEXT_BYTES  1024
-#define ID_BYTES    128
-#define BURST_BYTES (8 * WRITE_LIMIT_BYTES) /* enough for two new messages on each of 1000 tasks */
+#define BYTES_MAX    4096 /* size limit of a status without its ports and data */
+#define PORT_BYTES   128  /* allowance per port besides its name, for both address families */
+#define ANSWER_BYTES 32   /* likewise per answer */
+#define TEXT_BYTES   1024
+#define ID_BYTES     128
+#define BURST_BYTES  (8 * WRITE_LIMIT_BYTES) /* enough for two new messages on each of 1000 tasks */
 
 struct reporter { /* per-node state */
     struct write_limit write_limit;
@@ -208,6 +210,15 @@ static bool has_same_ports(const Swarm__V1__TaskStatus *a, const Swarm__V1__Task
             memcmp(a->listening, b->listening, a->n_listening * sizeof(*a->listening)) == 0);
 }
 
+static bool has_same_answers(const Swarm__V1__TaskStatus *a, const Swarm__V1__TaskStatus *b)
+{
+    bool is_same = a->answered == b->answered && a->n_answers == b->n_answers;
+
+    for (size_t i = 0; is_same && i < a->n_answers; i++)
+        is_same = pb_equal(a->answers[i], b->answers[i]);
+    return is_same;
+}
+
 /* Is @b the same as, or earlier than, what is known? */
 static bool is_old(const Swarm__V1__TaskStatus *known, const Swarm__V1__TaskStatus *b)
 {
@@ -223,7 +234,8 @@ static bool is_old(const Swarm__V1__TaskStatus *known, const Swarm__V1__TaskStat
            b->has_exit_code == known->has_exit_code && b->exit_code == known->exit_code &&
            b->n_host_ports == known->n_host_ports && b->stopping == known->stopping &&
            b->restarting == known->restarting && pb_equal(b->probe, known->probe) &&
-           has_same_ports(b, known) && (b->data == NULL || pb_equal(b->data, known->data));
+           has_same_ports(b, known) && has_same_answers(b, known) &&
+           (b->data == NULL || pb_equal(b->data, known->data));
 }
 
 static size_t size_of(const Swarm__V1__TaskStatus *s)
@@ -408,6 +420,12 @@ static const char *cut_to_size(Swarm__V1__TaskStatus *s, const struct view_task 
     cut_text(s->output, TEXT_BYTES);
     cut_text(s->container_id, ID_BYTES);
     s->n_listening = SW_MIN(s->n_listening, SW_TASK_LISTENING_MAX);
+    while (s->n_answers > SW_TASK_ANSWERS_MAX)
+        pb_free(s->answers[--s->n_answers]);
+    for (size_t i = 0; i < s->n_answers; i++) {
+        cut_text(s->answers[i]->route, SW_ROUTE_NAME_MAX);
+        max_bytes += strlen(s->answers[i]->route) + ANSWER_BYTES;
+    }
     if (s->probe != NULL)
         cut_text(s->probe->output, SW_TASK_PROBE_OUTPUT_MAX);
     for (size_t i = 0; i < t->n_ports; i++)

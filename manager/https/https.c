@@ -9,6 +9,7 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "manager/https/nodes.h"
+#include "manager/https/policy/answers.h"
 #include "manager/https/policy/status.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/key_queue.h"
@@ -170,6 +171,9 @@ static bool on_change(void *arg, const struct view_change *c)
 
     if (c->kind == VIEW_NODE && qualifies(c->before) != qualifies(c->after))
         https_nodes_add(&l->nodes, c->key);
+    if (c->kind == VIEW_TASK && route_answers_may_change(l->https->o.view, c->before, c->after))
+        mark_status(l,
+                    ((const Swarm__V1__Task *)(c->after != NULL ? c->after : c->before))->service);
     if (c->kind == VIEW_TASK || !route_table_note(l->table, c))
         return false;
     if (c->kind == VIEW_CLUSTER)

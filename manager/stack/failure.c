@@ -199,9 +199,9 @@ void stack_observe_return(const struct stack_step *x, const struct stack_finding
         return;
     o->is_restored =
         (int64_t)view_cluster(x->view)->restored_ns > (int64_t)x->stack->attempt->began_ns;
-    o->is_not_caused = x->stack->good == x->stack->target || f->is_not_caused ||
-                       has_changes_by_hand(x->stack) ||
-                       (failed != nullptr && !has_changed(x, failed));
+    o->is_not_caused =
+        x->stack->good == x->stack->target || f->is_not_caused || has_changes_by_hand(x->stack) ||
+        (failed != nullptr && !has_changed(x, failed) && f->route != STACK_ROUTE_BROKEN);
     o->stated_by = failed != nullptr && states_action(failed->s->spec) ? name_of(failed) : nullptr;
     o->migrating = name_of(find_busy(x, true));
     o->converting = name_of(find_busy(x, false));

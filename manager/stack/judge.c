@@ -19,6 +19,7 @@
 #define WORK_OUTDATED_TASK 9
 #define WORK_SERVICE       32
 #define TASKS_PER_MS       50 /* that one service may have examined, on average */
+#define UP_MS              500
 #define SETTLE_MS          (SW_SETTLE_NS / SW_NS_PER_MS)
 
 struct pass {
@@ -321,6 +322,18 @@ static void explain(const struct finding *f, struct stack_findings *out)
     out->service = f->name;
     out->text = f->text;
     out->task = f->task;
+    out->route = f->route;
+}
+
+/* The tables of all nodes have the new tasks a moment after the leader. */
+static void note_up(const struct finding *f, int64_t now_ms, struct stack_findings *out)
+{
+    if (f->text == NULL || (f->is_changed && f->up_ms == 0 && f->state == STACK_PENDING)) {
+        out->is_up = false;
+    } else if (f->is_changed && llabs(now_ms - f->up_ms) < UP_MS) {
+        out->is_up = false;
+        out->again_ms = SW_MIN(out->again_ms, f->up_ms + UP_MS);
+    }
 }
 
 static void summarize(const struct pass *p, int64_t now_ms, struct stack_findings *out)
@@ -328,14 +341,17 @@ static void summarize(const struct pass *p, int64_t now_ms, struct stack_finding
     const struct finding *failed = NULL, *pending = NULL;
     bool is_complete = p->n_loaded == p->n, is_settled = p->current == NULL, is_paused = false;
 
+    out->is_up = is_complete;
     for (const struct finding *f = p->findings; f < p->findings + p->n_loaded; f++) {
+        note_up(f, now_ms, out);
         out->again_ms = SW_MIN(out->again_ms, due_ms(f));
         is_complete &= f->text != NULL;
         is_settled &= due_ms(f) > now_ms && !f->is_outdated;
         is_paused |= f->state == STACK_PAUSED;
         if (f->state == STACK_FAILED && (failed == NULL || f->kind < failed->kind))
             failed = f;
-        if (f->state == STACK_PENDING && f->text != NULL && pending == NULL)
+        if (f->state == STACK_PENDING && f->text != NULL &&
+            (pending == NULL || (pending->awaits_question && !f->awaits_question)))
             pending = f;
         /* The orchestrator acts a moment after a change. */
         if ((f->is_changed || f->version != 0) && f->ready_ms != 0 &&

@@ -21,6 +21,12 @@ enum stack_finding {
     STACK_FAILED,
 };
 
+enum stack_route_fault : uint8_t { /* see route_check.h */
+                                   STACK_ROUTE_NO_FAULT,
+                                   STACK_ROUTE_BROKEN, /* it has answered before the request, or the request has added it */
+                                   STACK_ROUTE_STILL_BROKEN, /* it has not answered before either */
+};
+
 struct stack_findings {
     enum stack_finding finding;
     /* If it has failed, or is pending: the service that says why. A failure is preferred to its consequences,
@@ -33,6 +39,9 @@ struct stack_findings {
     bool is_not_caused;
     /* It has failed, but every service works that a user has not stopped. Until stack_judge_note_removal(). */
     bool removal_is_due;
+    enum stack_route_fault route; /* if the answer of a route is the reason */
+    bool
+        is_up; /* the new tasks of all changed services get the connections, so the routes can be asked */
     /* Both by the wall clock. */
     int64_t progress_ns; /* when a task of the pass last became ready or completed; 0: never */
     int64_t again_ms; /* when time alone may change it; 0: there is work left; INT64_MAX: never */

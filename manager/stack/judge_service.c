@@ -8,6 +8,7 @@
 #include "common/json/member.h"
 #include "common/rules/service/wait.h"
 #include "manager/https/policy/labels.h"
+#include "manager/stack/route_check.h"
 #include "manager/status/problems/monitor.h"
 #include "manager/status/problems/verdict/route_state.h"
 #include "manager/status/problems/verdict/unconfirmed.h"
@@ -19,10 +20,11 @@
 #include "proto/pb.h"
 
 /* For conditions that no change of the service or its tasks ends. */
-#define PROXY_AGAIN_NS SW_NS_PER_S
-#define MOVE_AGAIN_NS  SW_NS_PER_S
-#define NODES_AGAIN_NS (SW_NS_PER_S / 4)
-#define DATA_AGAIN_NS  (5 * SW_NS_PER_S)
+#define PROXY_AGAIN_NS  SW_NS_PER_S
+#define ANSWER_AGAIN_NS (SW_NS_PER_S / 2)
+#define MOVE_AGAIN_NS   SW_NS_PER_S
+#define NODES_AGAIN_NS  (SW_NS_PER_S / 4)
+#define DATA_AGAIN_NS   (5 * SW_NS_PER_S)
 /* By then each proxy has reported a failure of its first probe (agent/https/proxy/probe.c), also a timeout. */
 #define PROBED_NS (5 * SW_NS_PER_S)
 
@@ -164,6 +166,7 @@ static enum sw_wait_result examine_routes(struct examination *e, int64_t unchang
     struct sw_wait_routes w = {
         .is_scaled_to_zero = mode_is_replicated(spec) && mode_replicas(spec) == 0,
         .awaits_promotion = e->v->service.awaits_promotion,
+        .judges_answers = e->f->version == 0,
         .only_others_changed = e->c->has_changes && !e->f->is_changed,
         .has_settled = probed_ns >= SW_ROUTE_SETTLE_NS ||
                        (is_routed && probed_ns >= PROBED_NS && !has_suspect_port(e, routes)),
@@ -173,10 +176,17 @@ static enum sw_wait_result examine_routes(struct examination *e, int64_t unchang
     const json_t *route;
     size_t i;
 
+    w.has_settled &= !e->f->awaits_question;
     json_array_foreach(routes, i, route)
     {
-        const struct sw_wait_route in = route_state_input(route, e->c->now_ms);
+        struct sw_wait_route in = route_state_input(route, e->c->now_ms);
 
+        /* The renamed service serves until the others work. Its removal then passes the route on. */
+        if (e->f->version == 0 && strcmp(in.cause, "conflict") == 0 &&
+            route_check_is_handed_over(e->c->source->view, e->s, in.name))
+            in = (struct sw_wait_route){
+                .name = in.name, .label = in.label, .cause = "", .problem = ""
+            };
         sw_wait_routes_add(&w, &in);
     }
     if (!w.has_settled)
@@ -211,6 +221,39 @@ static enum stack_finding judge_crash_loop(struct examination *e)
     return fail_after(e, 0);
 }
 
+static bool is_up(const struct sw_verdict *v)
+{
+    return v->up >= v->expected && v->waiting == 0 &&
+           (v->outdated == 0 || v->service.awaits_promotion);
+}
+
+/* Return: STACK_READY unless a task or a route answers badly. The node has already tried for long enough. */
+static enum stack_finding judge_answers(struct examination *e)
+{
+    const struct view *view = e->c->source->view;
+    const struct view_task *waiting = view_task(view, e->v->waiting);
+    struct route_finding r = { .finding = STACK_READY };
+
+    if (waiting != NULL && status_reason(waiting->t) == SW_REASON_WRONG_ANSWER) {
+        sw_buf_printf(&e->text, "a new task gets no visitors: %s", waiting->t->status->err);
+        r.finding =
+            route_check_awaits_others(view, e->s, e->c->now_ns) ? STACK_PENDING : STACK_FAILED;
+        r.task = waiting->o->key;
+    } else if (e->f->version == 0 && is_up(e->v)) {
+        r = route_check_judge(view, e->s, e->c->now_ns, &e->text);
+    }
+    if (r.task == 0) {
+        e->f->awaits_question = r.finding == STACK_PENDING;
+        return STACK_READY;
+    }
+    e->f->task = r.task;
+    e->f->route = r.fault;
+    if (r.fault == STACK_ROUTE_BROKEN)
+        e->f->kind = FAILURE_CHANGED;
+    again_in(e, r.finding == STACK_PENDING ? ANSWER_AGAIN_NS : DATA_AGAIN_NS);
+    return r.finding == STACK_FAILED ? fail_after(e, 0) : STACK_PENDING;
+}
+
 static enum stack_finding judge_tasks(struct examination *e)
 {
     const struct unconfirmed *unconfirmed = problem_monitor_unconfirmed(e->c->source->problems);
@@ -218,8 +261,12 @@ static enum stack_finding judge_tasks(struct examination *e)
 
     /* A task stays on a node that its constraints exclude until its data has been moved. */
     if (!v->service.is_idle && (v->state == SW_VERDICT_READY || v->state == SW_VERDICT_PENDING)) {
-        const enum awaited_move move = awaited_move_explain(e->c->source->view, e->s, &e->text);
+        const enum stack_finding answers = judge_answers(e);
+        enum awaited_move move;
 
+        if (answers != STACK_READY)
+            return answers;
+        move = awaited_move_explain(e->c->source->view, e->s, &e->text);
         if (move != AWAITED_MOVE_NONE) {
             again_in(e, MOVE_AGAIN_NS);
             return move == AWAITED_MOVE_BLOCKED ? fail_after(e, SW_BLOCKED_SETTLE_NS)
@@ -231,6 +278,10 @@ static enum stack_finding judge_tasks(struct examination *e)
         return STACK_PENDING;
     }
     e->c->source->describe(e->c->source->arg, v, &e->text);
+    if (v->state == SW_VERDICT_READY && e->f->awaits_question && !e->f->has_routes) {
+        sw_buf_puts(&e->text, ", verifying that they accept connections");
+        return STACK_PENDING;
+    }
     if (v->state == SW_VERDICT_READY)
         return e->f->has_routes && !v->service.is_idle ? judge_routes(e) : STACK_READY;
     if (v->state == SW_VERDICT_PENDING) {
@@ -299,6 +350,12 @@ bool judge_service(const struct judge_context *c, const struct view_service *s,
     SW_CLEANUP(sw_free_ptr) char *old_text = sw_steal(f->text);
 
     f->again_ms = INT64_MAX;
+    f->route = STACK_ROUTE_NO_FAULT;
+    f->awaits_question = false;
+    if (s == NULL || !is_up(v))
+        f->up_ms = 0;
+    else if (f->up_ms == 0)
+        f->up_ms = c->now_ms;
     f->kind = f->is_changed ? FAILURE_CHANGED : FAILURE_UNCHANGED;
     f->task = v->failed != 0 ? v->failed : v->cause;
     f->has_routes = s != NULL && route_labels_exist(s->s->spec);

@@ -29,6 +29,10 @@ struct finding {
     char *text;             /* NULL before the first examination */
     uint64_t task;
     bool has_routes;
+    bool
+        awaits_question; /* its routes have not answered yet, and may only be waiting for other services */
+    enum stack_route_fault route;
+    int64_t up_ms; /* since when it has all its new tasks, and no old one serves; 0: it has not */
     int64_t failing_ms; /* since when a failure is seen; 0: none is */
     int64_t ready_ms;   /* likewise */
     int64_t proxies_ms; /* since when all proxies are seen to have the routes; 0: they are not */

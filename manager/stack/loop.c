@@ -12,6 +12,7 @@
 
 #include "common/base/macro.h"
 #include "manager/stack/converter.h"
+#include "manager/stack/route_check.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
@@ -70,6 +71,7 @@ static void decide(struct stack_step *x, const struct stack_findings *f, bool is
     Swarm__V1__StackAttempt *a = x->stack->attempt;
     struct stack_observations o = { .finding = f->finding,
                                     .is_overdue = is_overdue,
+                                    .route = f->route,
                                     .has_failed = a->phase == STACK_PHASE(FAILED),
                                     .may_withdraw = a->is_project && !a->is_withdrawn };
     struct stack_verdict verdict;
@@ -108,7 +110,7 @@ static void apply(struct stack_loop *l, struct stack_step *x, uint64_t key)
                &(struct stack_findings){
                    .finding = STACK_FAILED, .service = "", .text = l->refused.err.msg },
                true);
-    } else if (stack_apply(x, &service, &err) < 0) {
+    } else if (!route_check_before(x) && stack_apply(x, &service, &err) < 0) {
         l->is_discarded = true;
         l->refused.key = key;
         l->refused.pass = x->stack->pass;
@@ -130,6 +132,7 @@ static int64_t verify(struct stack_loop *l, struct stack_step *x)
     stack_judge_step(l->judge, x->name, x->now_ns, &f);
     if (was_paused && f.finding == STACK_PENDING) /* the wait for a promotion does not count */
         a->began_ns = (uint64_t)x->now_ns;
+    route_check_continue(x, f.is_up);
     until_ns = deadline_ns(l, x, f.progress_ns);
     /* While the judge has work left, it may still find progress. */
     decide(x, &f, x->now_ns >= until_ns && (f.again_ms != 0 || f.finding != STACK_PENDING));

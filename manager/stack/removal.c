@@ -54,6 +54,20 @@ static void find_others(const struct stack_step *x, struct keys *out)
     }
 }
 
+bool stack_will_remove(const struct view *v, const Swarm__V1__Stack *stack,
+                       const Swarm__V1__Service *s)
+{
+    const Swarm__V1__StackManifest *m = stack_manifest(v, stack, stack->target);
+
+    for (size_t i = 0; i < m->n_services + m->n_kept; i++) {
+        const Swarm__V1__ServiceSpec *spec = spec_at(v, m, i);
+
+        if (spec == NULL || strcmp(spec->annotations->name, s->spec->annotations->name) == 0)
+            return false;
+    }
+    return s->meta->key < stack->first_new_key || stack_member(v, s) != NULL;
+}
+
 static bool is_step(const struct view *v, const Swarm__V1__Service *s)
 {
     const Swarm__V1__StackService *item = stack_member_item(v, s);
@@ -253,7 +267,7 @@ static bool is_stopping(const struct stack_step *x, const struct view_task *t)
     spec = view_task_spec(t, NULL);
     return stack_owns(x->name, view_task_service(t)) && spec != NULL &&
            x->now_ns - (int64_t)t->t->meta->updated_ns <
-               status_stop_grace_ns(spec->container) + STOP_MARGIN_NS;
+               status_longest_stop_ns(view_task_service(t), spec->container) + STOP_MARGIN_NS;
 }
 
 bool stack_remove_others(struct stack_step *x)

@@ -46,6 +46,9 @@ bool stack_changes_relations(const struct view *v, const Swarm__V1__ServiceSpec 
 /** stack_make_room() - remove services that the target revision lacks, if one of its services takes their volume, port or
  * name. A withdrawal or rollback also keeps the other steps among them from running again. Return: true if there were any. */
 bool stack_make_room(struct stack_step *x);
+/** stack_will_remove() - true if the target revision of @stack lacks its service @s, so that the pass ends with its removal. */
+bool stack_will_remove(const struct view *v, const Swarm__V1__Stack *stack,
+                       const Swarm__V1__Service *s);
 /** stack_remove_others() - remove the next of those services, each once the tasks of those that depend on it have ended.
  * Return: true if none is left. */
 bool stack_remove_others(struct stack_step *x);

@@ -37,7 +37,7 @@ struct stack_verdict stack_verdict(const struct stack_observations *o)
     /* Its tasks may be held, and the data may be that of a later time than the state. */
     if (o->is_restored)
         return stay(STACK_HOLD(RESTORED), nullptr);
-    if (o->is_not_caused)
+    if (o->route == STACK_ROUTE_STILL_BROKEN || o->is_not_caused)
         return stay(STACK_HOLD(NOT_CAUSED), nullptr);
     if (o->stated_by != nullptr)
         return stay(STACK_HOLD(STATED), o->stated_by);

@@ -8,10 +8,11 @@
 
 #include "manager/stack/judge.h"
 
-struct stack_observations {     /* names are those of services, borrowed; NULL if there is none */
-    enum stack_finding finding; /* on all services together */
-    bool is_overdue;            /* nothing has made progress for StackAttempt.patience_ns */
-    bool has_failed;            /* the pass has ended so before */
+struct stack_observations {       /* names are those of services, borrowed; NULL if there is none */
+    enum stack_finding finding;   /* on all services together */
+    bool is_overdue;              /* nothing has made progress for StackAttempt.patience_ns */
+    enum stack_route_fault route; /* if the answer of a route is the reason for it */
+    bool has_failed;              /* the pass has ended so before */
     bool may_withdraw; /* the request asks for that, and the pass is not the withdrawal itself */
 
     /* These cost more. They count, and are observed, only if stack_verdict_considers_return(). */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/http/parse.h"
+#include "common/http/status_line.h"
 
 struct seen {
     int heads, ends;
@@ -55,6 +56,16 @@ static int run(const uint8_t *data, size_t size, size_t step, bool is_head, stru
     return r;
 }
 
+static void check_final_status(const uint8_t *data, size_t size)
+{
+    char *text = strndup((const char *)data, size);
+    const int status = http_final_status(text);
+
+    free(text);
+    if (status > 999 || (status > 0 && status < 200 && status != 101))
+        abort();
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct seen whole, pieces;
@@ -62,6 +73,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (size < 2)
         return 0;
+    check_final_status(data + 2, size - 2);
     is_head = data[0] == 'H';
     if (run(data + 2, size - 2, size, is_head, &whole) !=
         run(data + 2, size - 2, 1u + data[1] % 16u, is_head, &pieces))

@@ -20,7 +20,7 @@ SCRIPT = """echo $RELEASE >/tmp/index.html
 [ $RELEASE != 1 ] || { httpd -p 127.0.0.1:81; exec httpd -f -h /tmp; }
 httpd -p 127.0.0.1:80; until [ -s /tmp/next ]; do sleep 0.05; done; killall httpd; . /tmp/next"""
 LISTEN = "until httpd -f -h /tmp; do sleep 0.05; done"
-WAITING = "waiting up to 30s for it to listen on port 80"
+WAITING = "waiting for it to listen on port 80, as the previous task did"
 
 
 @pytest.fixture(scope="module")
@@ -82,11 +82,20 @@ def test_task_that_exits_before_it_listens_fails_and_the_old_one_stays(lab, tmp_
     wait_only(lab, "exits_web", old)
 
 
-def test_task_that_never_listens_runs_after_the_stated_time(lab, tmp_path):
-    deploy(lab, tmp_path, "never", 8003, 1, {LABEL: "300ms"})
-    deploy(lab, tmp_path, "never", 8003, 2, {LABEL: "300ms"})
-    wait_for("the deploy", lambda: swarm(lab, "stack", "history", "never").stdout.count("worked") == 2)
-    assert lab.running("never_web")[0]["Status"]["Message"] == "started; it did not listen on port 80 within 300ms"
+def test_task_that_never_listens_on_a_published_port_is_withdrawn_at_the_deadline(lab, tmp_path):
+    deploy(lab, tmp_path, "never", 8003, 1, {"swarm.update.deadline": "4s"})
+    old, = lab.running("never_web")
+    deploy(lab, tmp_path, "never", 8003, 2, {"swarm.update.deadline": "4s"})
+    wait_for("the withdrawal", lambda: "withdrawn" in swarm(lab, "stack", "history", "never").stdout, 60)
+    wait_only(lab, "never_web", old)
+
+
+def test_task_without_a_port_that_the_file_has_given_up_runs_after_the_stated_time(lab, tmp_path):
+    deploy(lab, tmp_path, "other", 8009, 1, {LABEL: "300ms"})
+    swarm(lab, "service", "update", "--detach", "--no-resolve-image", "--env-add", "RELEASE=2", "--publish-rm", "80",
+          "other_web")
+    wait_for("the task", lambda: [task["Status"]["Message"] for task in lab.running("other_web")] ==
+             ["started; it did not listen on port 80 within 300ms"])
 
 
 def test_ports_are_passed_on_by_a_task_that_never_ran(lab, tmp_path):
@@ -95,7 +104,7 @@ def test_ports_are_passed_on_by_a_task_that_never_ran(lab, tmp_path):
     swarm(lab, "service", "update", "--detach", "--no-resolve-image", "--env-add", "RELEASE=2", "--update-order",
           "stop-first", "--update-failure-action", "continue", "--restart-delay", "1ms", "first_web")
     crashed = waiting_task(lab, "first_web")
-    go_on(crashed, "exit 1")
+    go_on(crashed, "rm /tmp/next; exit 1")  # the next task keeps the files
     wait_for("its restart", lambda: waiting_task(lab, "first_web")["ID"] != crashed["ID"])
 
 

@@ -70,6 +70,7 @@ struct task {
     bool forgotten;
     bool healthy;
     bool unhealthy;
+    bool unready;          /* see task_await_readiness() */
     bool blocked;          /* see task_block_start() */
     struct sw_buf notices; /* see task_add_notice() */
     bool paused;           /* see task_on_prepare_paused() */
@@ -406,7 +407,7 @@ void task_on_started(struct task *t, int result, const char *container_id, int p
     t->healthy = healthy;
     /* The state does not change before the health check passes, but dependent services wait for the
      * pid. */
-    if (!healthy && (t->status->state == STATE(STARTING) || t->again)) {
+    if ((!healthy || t->unready) && (t->status->state == STATE(STARTING) || t->again)) {
         t->status->timestamp_ns = 0;
         t->unreported = true;
     }
@@ -432,12 +433,58 @@ void task_on_health(struct task *t, enum task_health health)
     }
 }
 
-void task_on_not_listening(struct task *t, const char *why)
+bool task_is_healthy(const struct task *t)
 {
-    if (t->phase != STARTED || t->healthy || strcmp(t->status->err, why) == 0)
+    return t->healthy;
+}
+
+void task_await_readiness(struct task *t)
+{
+    t->unready = true;
+}
+
+bool task_awaits_readiness(const struct task *t)
+{
+    return t->unready;
+}
+
+void task_on_not_ready(struct task *t, enum sw_task_reason reason, const char *why)
+{
+    if (t->phase != STARTED || !t->unready || strcmp(t->status->err, why) == 0 ||
+        (t->status->reason == SW_REASON_NOT_HEALTHY_YET && !t->healthy))
         return;
-    set_error(t, SW_REASON_NOT_LISTENING, why);
+    set_error(t, reason, why);
     t->unreported = true; /* without its timestamp, the next step would clear the error */
+}
+
+void task_on_ready(struct task *t)
+{
+    if (!t->unready)
+        return;
+    t->unready = false;
+    pb_set_string(&t->status->output, "");
+    if (t->status->err[0] == '\0' || t->status->reason == SW_REASON_NOT_HEALTHY_YET)
+        return;
+    set_error(t, SW_REASON_NONE, "");
+    t->unreported = true;
+}
+
+void task_set_answers(struct task *t, Swarm__V1__TaskAnswer *const *answers, size_t n,
+                      uint64_t question)
+{
+    Swarm__V1__TaskStatus *s = t->status;
+    bool is_same = n == s->n_answers && question == s->answered;
+
+    for (size_t i = 0; is_same && i < n; i++)
+        is_same = pb_equal(answers[i], s->answers[i]);
+    if (is_same || has_ended(t))
+        return;
+    while (s->n_answers > 0)
+        pb_free(s->answers[--s->n_answers]);
+    for (size_t i = 0; i < n; i++)
+        pb_add(&s->n_answers, &s->answers, pb_clone(answers[i]));
+    s->answered = question;
+    t->unreported = true; /* keeps the timestamp, as task_on_warning() does */
 }
 
 void task_set_listening(struct task *t, const uint32_t *ports, size_t n)
@@ -732,7 +779,7 @@ static bool climb(struct task *t)
         set_status(t, STATE(STARTING), "starting", "");
         if (t->unhealthy) {
             decide_because(t, STATE(FAILED), "started", SW_REASON_UNHEALTHY, SW_TASK_UNHEALTHY);
-        } else if (t->healthy) {
+        } else if (t->healthy && !t->unready) {
             run(t);
         }
         return t->unhealthy;

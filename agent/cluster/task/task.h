@@ -142,14 +142,24 @@ int64_t task_step(struct task *t, int64_t now_ns);
  * it takes; SW_E_CANCELED after a stop; anything else is fatal, and -ENOEXEC would be so on any node.
  * @err: its text, NULL with 0. */
 void task_on_prepared(struct task *t, int result, const struct sw_err *err);
-/** task_on_started() - @healthy: there is no health check or port to wait for. @container_id: copied. */
+/** task_on_started() - @healthy: there is no health check. @container_id: copied. */
 void task_on_started(struct task *t, int result, const char *container_id, int pid, bool healthy,
                      const struct sw_err *err);
 void task_on_health(struct task *t, enum task_health health);
 /** task_probe_has_failed() - true if the last health probe that counts has failed. */
 bool task_probe_has_failed(const struct task *t);
-/** task_on_not_listening() - say @why, which is copied, a task that has started is not healthy yet. */
-void task_on_not_listening(struct task *t, const char *why);
+/** task_is_healthy() - its process has passed its health check once, or has none. */
+bool task_is_healthy(const struct task *t);
+/** task_await_readiness() - the process is not RUNNING before task_on_ready(), whatever its health. Call it before
+ * task_on_started(), or after task_new() with a process that runs. */
+void task_await_readiness(struct task *t);
+bool task_awaits_readiness(const struct task *t);
+/** task_on_not_ready() - say @why, which is copied, it still waits. */
+void task_on_not_ready(struct task *t, enum sw_task_reason reason, const char *why);
+void task_on_ready(struct task *t);
+/** task_set_answers() - set TaskStatus.answers, which are copied, and TaskStatus.answered. */
+void task_set_answers(struct task *t, Swarm__V1__TaskAnswer *const *answers, size_t n,
+                      uint64_t question);
 /** task_set_listening() - set TaskStatus.listening while the process runs. @ports: copied; @n > 0. */
 void task_set_listening(struct task *t, const uint32_t *ports, size_t n);
 /**

@@ -64,8 +64,7 @@ static void describe_ctr(struct unit *u, const struct ctr_info *i, struct task_a
     } else if (i->stage == CTR_RUNNING) {
         out->found = TASK_FOUND_STARTED;
         out->pid = i->pid;
-        out->healthy = i->health == NULL && !i->spec->https_proxy &&
-                       !unit_listen_must_wait(u->old_task, u->old_status);
+        out->healthy = i->health == NULL && !i->spec->https_proxy;
     } else if (i->stage == CTR_DEAD && i->exit->interrupted && !has_ended(u)) {
         if (i->exit->started && !resumes(u->old_task)) {
             out->found = TASK_FOUND_EXITED;
@@ -95,6 +94,7 @@ static void restore_task(struct unit *u)
         if (!task_is_ending(u->task))        /* or before it had stored a changed claim */
             unit_store_claims(u);
         unit_proxy_started(u);
+        unit_listen_hold(u);
     }
     pb_free(sw_steal(u->old_task));
     pb_free(sw_steal(u->old_status));

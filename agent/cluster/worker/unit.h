@@ -202,9 +202,8 @@ void unit_on_stopped(struct unit *u);
 void unit_on_examination(void *arg); /* the callback of unit.examination */
 
 /* listen/unit_listen.c */
-/** unit_listen_must_wait() - whether a new process of @t has ports to open before it is ready, unless it has a
- * health check. @s: its status, or NULL. */
-bool unit_listen_must_wait(const Swarm__V1__AssignedTask *t, const Swarm__V1__TaskStatus *s);
+/** unit_listen_hold() - a process has been started or adopted: keep the task from RUNNING if it has anything to show first. */
+void unit_listen_hold(struct unit *u);
 /** unit_listen_update() - after task_step(), begin or end to watch the ports of the container. */
 void unit_listen_update(struct unit *u);
 void unit_listen_free(struct unit *u);

@@ -114,13 +114,13 @@ static int classify(const struct unit *u, enum ctr_op op, int result)
 
 static void on_started(struct unit *u, int result, const struct sw_err *err)
 {
-    const bool waits = unit_listen_must_wait(task_assigned(u->task), task_status(u->task));
     const struct ctr_info i = unit_info(u);
 
-    if (result == 0)
+    if (result == 0) {
         unit_proxy_started(u);
-    task_on_started(u->task, result, i.id, i.pid,
-                    i.health == NULL && !i.spec->https_proxy && !waits, err);
+        unit_listen_hold(u);
+    }
+    task_on_started(u->task, result, i.id, i.pid, i.health == NULL && !i.spec->https_proxy, err);
 }
 
 static void on_log_tail(void *arg, const char *text)

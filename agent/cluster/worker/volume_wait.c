@@ -175,6 +175,8 @@ void volume_wait_update(struct unit *u)
     for (size_t i = 0; i < user->n_mounts; i++)
         sw_list_push_back(&user->mounts[i].volume->stopping, &user->mounts[i].stopping);
     grace_ms = SW_MAX(task_stop_grace_ns(u->task), 0) / SW_NS_PER_MS;
+    if (translate_setting(task_assigned(u->task), SW_LABEL_LISTEN_TIMEOUT) > 0)
+        grace_ms *= 2; /* see ctr_await_requests() */
     if (task_assigned(u->task)->n_networks > 0)
         grace_ms += CTR_DRAIN_MAX_MS; /* the grace period begins with the stop signal */
     if (slot_volumes_are_pending(u))

@@ -8,14 +8,18 @@
 #include "agent/net/netlink/ns.h"
 #include "agent/net/netlink/sock_diag.h"
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 #include "common/io/work.h"
 #include "common/log/log.h"
 
 #define PAUSE_MAX_MS 500 /* between two parts of a reply */
+#define DRAINED_MS                                                                                 \
+    1000 /* after the beginning of a stop, by when the last request has usually begun */
 
 struct ctr_listening_query {
     int pid;
     bool with_connections;
+    int64_t waited_ms, grace_ms; /* of the stop */
     struct ctr_listening found;
     struct sw_err err;
     void (*done)(void *arg, const struct ctr_listening *found); /* NULL once it is canceled */
@@ -41,16 +45,28 @@ static void on_listener(void *arg, const struct sock_diag_listener *l)
     f->ports[at] = l->port;
 }
 
+/* One request keeps a connection busy in only one direction. A client that sends one request after another, like a pool of
+ * database connections, would never be done. A response in the jiffy of its request leaves the order unknown. */
+static bool has_long_request(const struct ctr_listening_query *q, const struct sock_diag_conn *c)
+{
+    const int64_t since_ms = q->waited_ms - DRAINED_MS;
+
+    if (c->received_ms < c->sent_ms)
+        return c->sent_ms >= since_ms && c->received_ms < q->waited_ms + q->grace_ms;
+    return c->received_ms >= since_ms && (c->sent_ms < PAUSE_MAX_MS || c->has_unacked_data);
+}
+
 /* Idle connections of a pool do not count, and neither do those within the container. */
 static bool on_connection(void *arg, const struct sock_diag_conn *c)
 {
-    struct ctr_listening *f = arg;
+    struct ctr_listening_query *q = arg;
+    const bool is_active = q->waited_ms < CTR_DRAIN_MAX_MS &&
+                           c->idle_ms < (c->owes_reply ? CTR_DRAIN_MAX_MS : PAUSE_MAX_MS);
 
-    if (c->closed || sw_ip_equal(c->local, c->peer) ||
-        c->idle_ms >= (c->owes_reply ? CTR_DRAIN_MAX_MS : PAUSE_MAX_MS))
+    if (c->closed || sw_ip_equal(c->local, c->peer) || !(is_active || has_long_request(q, c)))
         return false;
-    for (size_t i = 0; i < f->n; i++)
-        f->is_busy |= f->ports[i] == c->local_port;
+    for (size_t i = 0; i < q->found.n; i++)
+        q->found.is_busy |= q->found.ports[i] == c->local_port;
     return false;
 }
 
@@ -67,7 +83,7 @@ static void list_ports(void *arg)
         q->found.n = 0;
     ns_leave(home);
     if (q->with_connections && q->found.n > 0)
-        (void)sock_diag_visit(ns, home, on_connection, &q->found, &q->err);
+        (void)sock_diag_visit(ns, home, on_connection, q, &q->err);
 }
 
 static void on_listed(void *arg)
@@ -92,6 +108,8 @@ ctr_listening_query(const struct ctr *ctr, bool with_connections,
     q = sw_calloc(1, sizeof(*q));
     q->pid = ctr->pid;
     q->with_connections = with_connections;
+    q->waited_ms = (sw_mono_ns() - ctr->delayed_ns) / SW_NS_PER_MS;
+    q->grace_ms = ctr->grace_ms;
     q->done = done;
     q->arg = arg;
     (void)sw_work_queue(ctr->table->o.loop, SW_WORK_SHORT, list_ports, on_listed, q);

@@ -25,7 +25,7 @@ struct ctr_listening {
 
 /**
  * ctr_listening_query() - list the ports of a running container, on another thread
- * @with_connections: also set is_busy, for which the kernel walks all TCP sockets of the machine
+ * @with_connections: during a delayed stop, also set is_busy, for which the kernel walks all TCP sockets of the machine
  * @done: called once, later, on the loop. @found is borrowed, and empty if the sockets could not be listed.
  *
  * Return: valid until @done or ctr_listening_cancel(). NULL if the container has no interfaces of its own, as with

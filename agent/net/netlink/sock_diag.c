@@ -66,6 +66,9 @@ static void scan_one(void *arg, struct nlmsghdr *h)
         .has_unacked_data = m->idiag_wqueue > 1, /* the FIN counts as a byte */
         .owes_reply =
             info.tcpi_data_segs_out == 0 || info.tcpi_last_data_recv <= info.tcpi_last_data_sent,
+        .has_file = m->idiag_inode != 0,
+        .received_ms = info.tcpi_data_segs_in > 0 ? info.tcpi_last_data_recv : UINT32_MAX,
+        .sent_ms = info.tcpi_data_segs_out > 0 ? info.tcpi_last_data_sent : UINT32_MAX,
         .idle_ms = SW_MIN(info.tcpi_last_data_recv, info.tcpi_last_data_sent),
     };
     if (!s->visit(s->arg, &c))

@@ -16,8 +16,11 @@ struct sock_diag_conn {
     uint32_t mark;
     bool closed; /* the local FIN has been sent, and so has all data before it */
     bool has_unacked_data;
-    bool owes_reply;  /* no data was sent in a later jiffy than the last was received */
-    uint32_t idle_ms; /* since data last passed in either direction */
+    bool owes_reply; /* no data was sent in a later jiffy than the last was received */
+    bool
+        has_file; /* a process has the socket; that of a connection which nobody has accepted has none */
+    uint32_t received_ms, sent_ms; /* since data last passed in that direction; UINT32_MAX: never */
+    uint32_t idle_ms;              /* since data last passed in either direction */
 };
 
 /**

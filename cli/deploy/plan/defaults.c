@@ -22,7 +22,8 @@
 #define LISTEN_TIMEOUT_NS (30 * SW_NS_PER_S)
 #define GLOBAL_REPLICAS   10 /* assumed, because the label must not change with the number of nodes */
 
-/* Others connect to it. Any other service may be a worker or a scheduler, which must not run twice. */
+/* Others may connect to it. Any other service may be a worker or a scheduler, which must not run twice. So may one that
+ * others only depend on, so the leader stops its task first if that listens on no port. */
 static bool takes_requests(const struct deploy_plan *p, const json_t *spec)
 {
     const char *name = js_str(spec, "Name");
@@ -34,7 +35,7 @@ static bool takes_requests(const struct deploy_plan *p, const json_t *spec)
         if (sw_route_is_label(key))
             return true;
     }
-    return js_len(spec, PORTS) > 0 || strv_has(&p->source->project.exposing, name) ||
+    return js_len(spec, PORTS) > 0 || json_object_get(p->source->project.exposed, name) != NULL ||
            json_object_get(p->source->awaited, name) != NULL;
 }
 
@@ -174,6 +175,8 @@ void plan_set_defaults(struct deploy_plan *p, const json_t *relative)
             set_order(p, spec);
             set_listen_timeout(p, spec);
             set_default_label(spec, SW_LABEL_COMPOSE, yes);
+            set_default_label(spec, SW_LABEL_EXPOSE,
+                              json_object_get(p->source->project.exposed, js_str(spec, "Name")));
             set_files_owner(p, spec);
         }
     }

@@ -168,6 +168,22 @@ static void add_full_names(const char *stack, const struct strv *keys, struct st
     }
 }
 
+static json_t *by_full_names(const char *stack, json_t *by_key)
+{
+    json_t *out = json_object();
+    const char *each;
+    json_t *value;
+
+    json_object_foreach(by_key, each, value)
+    {
+        SW_CLEANUP(sw_free_ptr) char *key = adapt_service_key(stack, each);
+        SW_CLEANUP(sw_free_ptr) char *name = compose_scope(stack, key);
+
+        json_object_set(out, name, value);
+    }
+    return out;
+}
+
 static int load_tree(struct loading *l, struct deploy_source *s, struct yn **out,
                      struct sw_err *err)
 {
@@ -176,12 +192,12 @@ static int load_tree(struct loading *l, struct deploy_source *s, struct yn **out
     struct composing *x = &l->project;
     SW_CLEANUP(strv_fini) struct strv files = { 0 };
     SW_CLEANUP(strv_fini) struct strv inactive = { 0 };
-    SW_CLEANUP(strv_fini) struct strv exposing = { 0 };
+    json_auto_t *exposed = json_object();
     struct project_options o = { .name = s->command->stack,
                                  .for_stack = true,
                                  .world = &world,
                                  .inactive = &inactive,
-                                 .exposing = &exposing };
+                                 .exposed = exposed };
 
     if (compose_find_files(x, &world, err) < 0)
         return err->code;
@@ -207,7 +223,8 @@ static int load_tree(struct loading *l, struct deploy_source *s, struct yn **out
     if (project_load_tree(&o, &l->files->names, out, err) < 0)
         return err->code;
     add_full_names(o.name, &inactive, &s->project.inactive);
-    add_full_names(o.name, &exposing, &s->project.exposing);
+    json_decref(s->project.exposed);
+    s->project.exposed = by_full_names(o.name, exposed);
     return 0;
 }
 

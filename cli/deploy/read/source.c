@@ -289,7 +289,7 @@ void source_fini(struct deploy_source *s)
     sw_free(s->stack_file);
     json_decref(s->project.inputs);
     strv_fini(&s->project.inactive);
-    strv_fini(&s->project.exposing);
+    json_decref(s->project.exposed);
     strv_fini(&s->project.inactive_writable);
     strv_fini(&s->project.private_files);
     sw_free(s->dir);

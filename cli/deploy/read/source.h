@@ -12,9 +12,9 @@ struct build_graph;
 
 /* What only a Compose project has. Paths are absolute. */
 struct deploy_project {
-    json_t *inputs;                /* the options to remember; see inputs.c */
-    struct strv inactive;          /* the services of profiles that are not selected; sorted */
-    struct strv exposing;          /* those with the key "expose"; sorted */
+    json_t *inputs;       /* the options to remember; see inputs.c */
+    struct strv inactive; /* the services of profiles that are not selected; sorted */
+    json_t *exposed;      /* the name of a service -> its value of SW_LABEL_EXPOSE; may be NULL */
     struct strv inactive_writable; /* the paths that the first may write to */
     struct strv private_files;     /* see private.c */
     uid_t uid;                     /* of the directory; 0 if that cannot be read */

@@ -42,6 +42,8 @@ static bool works(const struct sw_wait_routes *w, const struct sw_wait_route *ro
      * the tasks beside a canary, or those that the previous version of another service has caused. */
     if (has_cause(route, "requests"))
         return w->only_others_changed || w->awaits_promotion;
+    if (has_cause(route, "answers"))
+        return w->judges_answers;
     return has_cause(route, "") || has_cause(route, "certificate");
 }
 
@@ -54,7 +56,7 @@ static bool is_invalid(const struct sw_wait_route *route)
 static bool is_refused(const struct sw_wait_route *route)
 {
     return is_invalid(route) || has_cause(route, "conflict") || has_cause(route, "auth") ||
-           has_cause(route, "redirect");
+           has_cause(route, "redirect") || has_cause(route, "answers");
 }
 
 void sw_wait_routes_add(struct sw_wait_routes *w, const struct sw_wait_route *route)
@@ -62,7 +64,7 @@ void sw_wait_routes_add(struct sw_wait_routes *w, const struct sw_wait_route *ro
     if (w->is_scaled_to_zero && !route->is_redirect)
         return;
     w->n++;
-    w->unproven += has_cause(route, "requests");
+    w->unproven += has_cause(route, "requests") || has_cause(route, "answers");
     if (!works(w, route) && !is_refused(&w->failing))
         w->failing = *route;
 }

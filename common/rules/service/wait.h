@@ -30,7 +30,9 @@ struct sw_wait_route { /* an element of GET /routes; the texts are borrowed, and
 struct sw_wait_routes {                       /* set the first members and zero the rest */
     bool is_scaled_to_zero, awaits_promotion; /* the service */
     bool only_others_changed; /* the request has changed other services, but not this one */
-    bool has_settled;         /* a failure would be known by now; always after SW_ROUTE_SETTLE_NS */
+    bool
+        judges_answers; /* the caller does, so a route with the cause "answers" is only not counted */
+    bool has_settled;   /* a failure would be known by now; always after SW_ROUTE_SETTLE_NS */
     const char *updating_proxy; /* the hostname of one that has not confirmed the routes, or NULL */
 
     /* private */

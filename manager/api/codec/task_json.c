@@ -286,6 +286,13 @@ static void put_status(struct task_json *j, struct sw_buf *out, const Swarm__V1_
             sw_buf_printf(out, "%s%u", i > 0 ? "," : "", s->listening[i]);
         PUT(out, "]");
     }
+    for (size_t i = 0; i < s->n_answers; i++) { /* likewise */
+        sw_buf_printf(out, "%s{\"Port\":%u,\"Route\":", i > 0 ? "," : ",\"Answers\":[",
+                      s->answers[i]->port);
+        put_string(j, out, s->answers[i]->route);
+        sw_buf_printf(out, ",\"Status\":%u}%s", s->answers[i]->status,
+                      i + 1 == s->n_answers ? "]" : "");
+    }
     PUT(out, ",\"PortStatus\":{");
     if (s->n_host_ports > 0) {
         PUT(out, "\"Ports\":");

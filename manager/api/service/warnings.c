@@ -217,7 +217,10 @@ json_t *api_service_warnings(const struct api *a, const struct api_service_reque
         sw_strs_add(&found, r->ignored->v[i]);
     exclusive_warn(a->view, spec, &found);
     host_ip_warn(a->view, spec, was, &found);
-    route_labels_warn(a->view, spec, was, r->secrets_change, &found);
+    route_labels_warn(a->view, spec, was,
+                      (struct route_request){ .secrets_change = r->secrets_change,
+                                              .removed = r->prunes ? r->dropped : NULL },
+                      &found);
     warn_of_job_constraints(a->view, spec, &found);
     templates_warn(a->view, r->files, spec, &found);
     replicated_mounts_resolve(a->view, spec, was, &found);
@@ -276,7 +279,7 @@ void api_rollback_warn(const struct api *a, struct api_write *w, const struct vi
                             "kept. The service uses the newest content.");
     if (spec != s->s->previous_spec)
         warn_of_missing_image(a, spec->task->container, &found);
-    route_labels_warn(a->view, spec, s->s->spec, false, &found);
+    route_labels_warn(a->view, spec, s->s->spec, (struct route_request){ 0 }, &found);
     api_write_warn(w, api_warnings_json(&found));
     api_write_check_data(w, (struct data_change){ .service = s, .next = spec, .rollback = true });
 }

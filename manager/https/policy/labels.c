@@ -212,9 +212,17 @@ static bool has_route(const struct view *v, const Swarm__V1__ServiceSpec *spec, 
     return false;
 }
 
+static bool is_listed(const char *list, const char *name)
+{
+    SW_CLEANUP(sw_free_ptr) char *all = sw_asprintf(",%s,", list);
+    SW_CLEANUP(sw_free_ptr) char *item = sw_asprintf(",%s,", name);
+
+    return strstr(all, item) != NULL;
+}
+
 /* The keys of @names are route names. The stored status follows a change of the labels with a delay. */
 static void warn_of_owners(const struct view *v, const char *service, const struct sw_map *names,
-                           struct sw_strs *out)
+                           const char *removed, struct sw_strs *out)
 {
     const struct view_object *self = view_by_name(v, VIEW_SERVICE, service);
 
@@ -227,7 +235,7 @@ static void warn_of_owners(const struct view *v, const char *service, const stru
             SW_CLEANUP(sw_free_ptr) char *why = NULL;
 
             if (!s->routes[i]->owner || sw_strmap_get(names, s->routes[i]->name) == NULL ||
-                !has_route(v, s->spec, s->routes[i]->name))
+                !has_route(v, s->spec, s->routes[i]->name) || is_listed(removed, o->name))
                 continue;
             why = sw_asprintf("the service %s already has it", s->spec->annotations->name);
             warn(out, s->routes[i]->name, why);
@@ -325,7 +333,8 @@ static void warn_of_changes(const struct view *v, const Swarm__V1__ServiceSpec *
 }
 
 void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                       const Swarm__V1__ServiceSpec *was, bool secrets_change, struct sw_strs *out)
+                       const Swarm__V1__ServiceSpec *was, struct route_request r,
+                       struct sw_strs *out)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     SW_CLEANUP(sw_map_fini) struct sw_map seen = { 0 };
@@ -345,7 +354,7 @@ void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
             continue;
         if (sw_strmap_get(&seen, l.route.name) != NULL)
             warn(out, l.key, "another label of the service has the same host and path");
-        else if (l.route.auth[0] != '\0' && !secrets_change &&
+        else if (l.route.auth[0] != '\0' && !r.secrets_change &&
                  route_auth_read(v, spec, l.route.auth, NULL, &why) < 0)
             warn(out, l.route.name, why.msg);
         sw_strs_add(&names, l.route.name);
@@ -353,7 +362,7 @@ void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
     }
     if (route_labels_exist(was))
         warn_of_changes(v, spec, was, out);
-    warn_of_owners(v, spec->annotations->name, &seen, out);
+    warn_of_owners(v, spec->annotations->name, &seen, r.removed != NULL ? r.removed : "", out);
     if (!route_labels_exist(was) && has_avoidable_downtime(spec) &&
         route_labels_need_ingress(v, spec))
         sw_strs_add(out, "With one replica, the route answers 503 during an update. Use two "

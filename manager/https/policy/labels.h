@@ -41,9 +41,16 @@ void route_labels_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec,
  * Return: 0; SW_E_PRECONDITION. */
 [[nodiscard]] int route_labels_check_removal(const struct view *v, const struct view_object *secret,
                                              struct sw_err *err);
+
+struct route_request {   /* what else a deploy does */
+    bool secrets_change; /* so the secret of a route is not read */
+    const char *removed; /* the names of the services that it removes, with commas; or NULL */
+};
+
 /** route_labels_warn() - append the warnings for such a request, other than those about the syntax and
- * the place of a label, which common/rules/settings gives. With @secrets_change, the secret of a route is not read. */
+ * the place of a label, which common/rules/settings gives. */
 void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                       const Swarm__V1__ServiceSpec *was, bool secrets_change, struct sw_strs *out);
+                       const Swarm__V1__ServiceSpec *was, struct route_request r,
+                       struct sw_strs *out);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "common/base/text.h"
 #include "manager/https/certs/summary.h"
+#include "manager/https/policy/answers.h"
 #include "proto/pb.h"
 
 #define PROBLEM_BYTES  900   /* of one route */
@@ -48,6 +49,19 @@ static void describe_certificate(const struct route_status_input *in, const char
         *in->due_ms = SW_MIN(*in->due_ms, cert.due_ms);
 }
 
+/* Return: the cause, or "". */
+static const char *describe_answer(const struct view_service *s, const char *name,
+                                   struct sw_buf *out)
+{
+    const uint32_t status = route_answers_failure(s, name);
+
+    if (status == 0)
+        return "";
+    sw_buf_printf(out, "a request for it gets the status %u: see \"swarm service logs %s\"", status,
+                  s->s->spec->annotations->name);
+    return ROUTE_ANSWERS_CAUSE;
+}
+
 /* The first cause is the one that a client meets first. Return: it, or "". */
 static const char *diagnose(const struct route_status_input *in, const struct route_claim *c,
                             const Swarm__V1__RouteStatus *stored, Swarm__V1__RouteStatus *status,
@@ -77,7 +91,7 @@ static const char *diagnose(const struct route_status_input *in, const struct ro
     if (out->len > 0)
         return "port";
     if (outcome == NULL)
-        return "";
+        return describe_answer(view_service(in->view, r->service), status->name, out);
     sw_buf_puts(out, outcome);
     return ROUTE_OUTCOMES_CAUSE;
 }

@@ -12,17 +12,18 @@
 #include <string.h>
 
 #include "common/rules/label.h"
-#include "common/rules/settings/settings.h"
 #include "manager/https/certs/records.h"
+#include "manager/https/policy/answers.h"
 #include "manager/https/policy/auth.h"
 #include "manager/https/policy/certificates.h"
 #include "manager/https/policy/labels.h"
 #include "manager/https/policy/redirects.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/key_queue.h"
+#include "manager/view/predicates.h"
+#include "manager/view/rollout.h"
+#include "manager/view/stack/compose.h"
 #include "proto/pb.h"
-
-#define LABEL_EXPECTED_STATUS "swarm.expected-status"
 
 #define SLICE_STEPS 256 /* services, claims and hosts in one route_table_work() */
 
@@ -115,6 +116,13 @@ static void set_options(Swarm__V1__HttpsRoute *r, const struct sw_route *from)
     set_headers(r, from);
 }
 
+/* A page names the scripts of its own release, so each visitor then stays with one task. */
+static bool serves_two_releases(const Swarm__V1__Service *s)
+{
+    return rollout_is_active(s) && compose_applies(s->spec) &&
+           (mode_is_global(s->spec) || mode_replicas(s->spec) > 1);
+}
+
 static struct route_claim *claim_new(const struct view *v, const struct view_service *s,
                                      const struct route_label *l)
 {
@@ -141,8 +149,8 @@ static struct route_claim *claim_new(const struct view *v, const struct view_ser
         c->error = sw_strdup(err.msg);
     } else {
         set_options(c->route, &l->route);
-        c->route->expected_status = (uint32_t)sw_setting_value(
-            LABEL_EXPECTED_STATUS, view_label(s->s->spec->annotations, LABEL_EXPECTED_STATUS));
+        c->route->expected_status = (uint32_t)route_answers_expected(s->s);
+        c->route->sticky |= l->route.redirect[0] == '\0' && serves_two_releases(s->s);
         c->is_valid = true;
     }
     return c;
@@ -577,7 +585,8 @@ static bool note_service(struct route_table *t, uint64_t key, const Swarm__V1__S
         (after == NULL || !route_labels_exist(after->spec)))
         return false;
     if (before != NULL && after != NULL && before->spec_version == after->spec_version &&
-        before->promoted_version == after->promoted_version)
+        before->promoted_version == after->promoted_version &&
+        serves_two_releases(before) == serves_two_releases(after))
         return false;
     keys_push(&t->dirty_services, key);
     return true;

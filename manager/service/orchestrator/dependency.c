@@ -789,6 +789,20 @@ void dependency_find_indirect(struct orch_step *x)
     }
 }
 
+bool dependency_is_needed(const struct orch_step *x, const struct svc *s)
+{
+    const struct svc *other;
+
+    for (size_t it = 0; (other = sw_map_next(&x->o->svcs, &it)) != nullptr;) {
+        for (size_t i = 0; other->dependencies != nullptr && i < other->dependencies->n; i++) {
+            if (strcasecmp(other->dependencies->v[i].on.service, s->msg->spec->annotations->name) ==
+                0)
+                return true;
+        }
+    }
+    return false;
+}
+
 static const char *label_of(const Swarm__V1__Service *msg)
 {
     const char *text = msg != NULL && msg->spec != NULL

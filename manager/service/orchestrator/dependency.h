@@ -65,6 +65,9 @@ enum dependency_outcome dependency_outcome(struct orch_step *x, struct svc *s,
 /** dependency_own_outcome() - whether @s itself has completed, or will not without the user. Never DEPENDENCY_ROLLED_BACK. */
 enum dependency_outcome dependency_own_outcome(struct orch_step *x, struct svc *s);
 
+/** dependency_is_needed() - true if another service depends on @s. It reads all services. */
+bool dependency_is_needed(const struct orch_step *x, const struct svc *s);
+
 /** dependency_release() - free svc.dependencies and unlink svc.dependents, before @s is freed. */
 void dependency_release(struct svc *s);
 

@@ -24,6 +24,7 @@
 #include "common/base/alloc.h"
 #include "manager/service/orchestrator/cron.h"
 #include "manager/service/orchestrator/dependency.h"
+#include "manager/service/orchestrator/predecessor.h"
 #include "manager/service/orchestrator/project_files.h"
 #include "manager/service/orchestrator/step.h"
 #include "manager/service/scheduler/volume_drain.h"
@@ -491,6 +492,7 @@ void slot_evaluate(struct orch_step *x, struct slot *slot)
     else if (s->msg->stopped_version == 0 || !stop_evaluate(&v))
         evaluate_by_mode(&v);
     dependency_release_restarts(&v);
+    predecessor_update(&v);
     if (s->msg != NULL)
         update_measure(&v);
     dependency_mark_evidence(&v);

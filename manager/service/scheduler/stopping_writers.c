@@ -142,8 +142,9 @@ static void writer_add_source(struct stopping_writers *w, struct writer *writer,
     writer->n_mounts++;
 }
 
-static void writer_add(struct stopping_writers *w, const Swarm__V1__Task *t, const char *service,
-                       const Swarm__V1__ContainerSpec *c, const Swarm__V1__NodeDescription *node)
+static void writer_add(struct stopping_writers *w, const Swarm__V1__Task *t,
+                       const Swarm__V1__Annotations *service, const Swarm__V1__ContainerSpec *c,
+                       const Swarm__V1__NodeDescription *node)
 {
     struct writer *writer =
         sw_calloc(1, sizeof(*writer) + 2 * c->n_mounts * sizeof(writer->mounts[0]));
@@ -151,11 +152,11 @@ static void writer_add(struct stopping_writers *w, const Swarm__V1__Task *t, con
     sw_map_set(&w->by_task, t->meta->key, writer);
     writer->task = t->meta->key;
     writer->since_ns = (int64_t)t->meta->updated_ns;
-    writer->grace_ns = status_stop_grace_ns(c);
+    writer->grace_ns = status_longest_stop_ns(service, c);
     for (size_t i = 0; i < c->n_mounts; i++) {
         if (!is_writable(c->mounts[i]) || !may_be_remote(c->mounts[i], node))
             continue;
-        writer_add_source(w, writer, source_key(c->mounts[i], service, t->slot));
+        writer_add_source(w, writer, source_key(c->mounts[i], service->name, t->slot));
         writer_add_source(w, writer, folder_key(c->mounts[i]));
     }
 }
@@ -190,7 +191,7 @@ void stopping_writers_note(struct stopping_writers *w, const struct specs *specs
     node = nodes_find(nodes, after->node);
     if (service == NULL || node == NODES_NONE)
         return;
-    writer_add(w, after, service->name, spec->task->container, nodes->rare[node].msg->description);
+    writer_add(w, after, service, spec->task->container, nodes->rare[node].msg->description);
 }
 
 /* ---- pending tasks --------------------------------------------------------------------------- */

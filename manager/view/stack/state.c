@@ -40,8 +40,10 @@ bool stack_is_replacing(const struct view *v, const Swarm__V1__Service *s)
 
     if (stack == NULL || stack->attempt->phase > STACK_PHASE(VERIFYING))
         return false;
+    /* A new service may take a route from another one, which has visitors. */
     if (s->meta->key >= stack->first_new_key)
-        return stack_handover_to(v, s) != nullptr;
+        return stack_handover_to(v, s) != nullptr ||
+               (stack->good != 0 && s->spec->endpoint != nullptr && s->spec->endpoint->routed);
     /* A withdrawal is the second pass of its request. */
     return m->replaced_pass + (stack->attempt->is_withdrawn ? 1 : 0) >= stack->pass;
 }

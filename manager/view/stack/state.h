@@ -24,7 +24,8 @@ const char *stack_state_name(enum stack_state state);
 /** stack_failure() - why the requested revision has failed. Borrowed; NULL if it has not, or works by now. */
 const Swarm__V1__StackFailure *stack_failure(const Swarm__V1__Stack *s);
 /** stack_is_replacing() - true if a deploy, withdrawal or rollback that has no result yet has replaced the tasks
- * of @s, or has created it with the port of a service that it has removed. A change of the stack's record never makes it true, but one of the service's StackMember does. */
+ * of @s, or has created it with a route, or with the port of a service that it has removed. A first deploy replaces nothing.
+ * A change of the stack's record never makes it true, but one of the service's StackMember does. */
 bool stack_is_replacing(const struct view *v, const Swarm__V1__Service *s);
 
 #endif

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "agent/container/layout.h"
+#include "agent/container/monitor/ask.h"
 #include "agent/container/monitor/listening.h"
 #include "agent/volume/volume.h"
 #include "manager/view/status.h"
@@ -730,6 +731,16 @@ ctr_listening_query(const struct ctr *ctr, bool with_connections,
 void ctr_listening_cancel(struct ctr_listening_query *q)
 {
     (void)q;
+}
+
+struct ctr_ask *ctr_ask(const struct ctr *, const struct ctr_question *, void (*)(void *, uint32_t),
+                        void *)
+{
+    return nullptr; /* it has no address */
+}
+
+void ctr_ask_cancel(struct ctr_ask *)
+{
 }
 
 void ctr_await_requests(struct ctr *ctr)

@@ -1,10 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/cluster/worker/listen/awaited_ports.h"
 
+#include <string.h>
+
+#include "agent/cluster/worker/translate.h"
+#include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/rules/route.h"
+#include "common/rules/service/project_labels.h"
 #include "common/rules/task_status.h"
 
-static bool has_port(const uint32_t *ports, size_t n, uint32_t port)
+bool awaited_ports_include(const uint32_t *ports, size_t n, uint32_t port)
 {
     for (size_t i = 0; i < n; i++) {
         if (ports[i] == port)
@@ -13,7 +19,27 @@ static bool has_port(const uint32_t *ports, size_t n, uint32_t port)
     return false;
 }
 
-static bool is_stated(const Swarm__V1__AssignedTask *t, uint32_t port)
+/* @list is like "80,8000-8010/tcp,53/udp", or nullptr. */
+static bool is_exposed(const char *list, uint32_t port)
+{
+    SW_CLEANUP(sw_free_ptr) char *copy = list != nullptr ? sw_strdup(list) : nullptr;
+    char *rest = copy;
+
+    for (char *protocol; (protocol = strsep(&rest, ",")) != nullptr;) {
+        char *to = strsep(&protocol, "/");
+        const char *from = strsep(&to, "-");
+        uint64_t first, last;
+
+        if ((protocol == nullptr || strcasecmp(protocol, "tcp") == 0) &&
+            sw_uint_parse(from, UINT16_MAX, &first) == 0 &&
+            sw_uint_parse(to != nullptr ? to : from, UINT16_MAX, &last) == 0 && first <= port &&
+            port <= last)
+            return true;
+    }
+    return false;
+}
+
+bool awaited_ports_is_stated(const Swarm__V1__AssignedTask *t, uint32_t port)
 {
     struct sw_route route;
     struct sw_err ignored;
@@ -29,21 +55,45 @@ static bool is_stated(const Swarm__V1__AssignedTask *t, uint32_t port)
             route.port == port)
             return true;
     }
-    return false;
+    return is_exposed(translate_label(t, SW_LABEL_EXPOSE), port);
+}
+
+static size_t list_awaited(const Swarm__V1__AssignedTask *t, const Swarm__V1__TaskStatus *s,
+                           const uint32_t **out)
+{
+    const bool has_own =
+        s != NULL && s->state == SWARM__V1__TASK_STATE__TASK_RUNNING && s->n_listening > 0;
+
+    *out = has_own ? s->listening : t->awaited_ports;
+    return has_own ? s->n_listening : t->n_awaited_ports;
+}
+
+uint32_t awaited_ports_missing_stated(const Swarm__V1__AssignedTask *t,
+                                      const Swarm__V1__TaskStatus *s,
+                                      const struct ctr_listening *found)
+{
+    const uint32_t *awaited;
+    const size_t n = list_awaited(t, s, &awaited);
+
+    for (size_t i = 0; i < n; i++) {
+        if (!awaited_ports_include(found->ports, found->n, awaited[i]) &&
+            awaited_ports_is_stated(t, awaited[i]))
+            return awaited[i];
+    }
+    return 0;
 }
 
 uint32_t awaited_ports_missing(const Swarm__V1__AssignedTask *t, const Swarm__V1__TaskStatus *s,
                                const struct ctr_listening *found)
 {
-    const bool has_own = s != NULL && s->n_listening > 0;
-    const uint32_t *awaited = has_own ? s->listening : t->awaited_ports;
-    const size_t n = has_own ? s->n_listening : t->n_awaited_ports;
+    const uint32_t *awaited;
+    const size_t n = list_awaited(t, s, &awaited);
     size_t new_stated = 0, new_ephemeral = 0;
 
     for (size_t i = 0; i < found->n; i++) {
-        if (has_port(awaited, n, found->ports[i]))
+        if (awaited_ports_include(awaited, n, found->ports[i]))
             continue;
-        if (is_stated(t, found->ports[i]))
+        if (awaited_ports_is_stated(t, found->ports[i]))
             new_stated++;
         else if (found->ports[i] >= CTR_EPHEMERAL_MIN)
             new_ephemeral++;
@@ -52,9 +102,9 @@ uint32_t awaited_ports_missing(const Swarm__V1__AssignedTask *t, const Swarm__V1
         size_t *others =
             awaited[i] >= CTR_EPHEMERAL_MIN && new_ephemeral > 0 ? &new_ephemeral : &new_stated;
 
-        if (has_port(found->ports, found->n, awaited[i]))
+        if (awaited_ports_include(found->ports, found->n, awaited[i]))
             continue;
-        if (*others == 0 || is_stated(t, awaited[i]))
+        if (*others == 0 || awaited_ports_is_stated(t, awaited[i]))
             return awaited[i];
         --*others;
     }
@@ -69,7 +119,8 @@ void awaited_ports_select(const Swarm__V1__AssignedTask *t, bool timed_out,
         const uint32_t port = found->ports[i];
 
         if (port < CTR_EPHEMERAL_MIN || !timed_out ||
-            has_port(t->awaited_ports, t->n_awaited_ports, port) || is_stated(t, port))
+            awaited_ports_include(t->awaited_ports, t->n_awaited_ports, port) ||
+            awaited_ports_is_stated(t, port))
             out->ports[out->n++] = port;
     }
 }

@@ -32,6 +32,21 @@ static void all_options_are_read(void **state)
     assert_int_equal(route.http, SW_ROUTE_HTTP_ALLOW);
 }
 
+static void check_is_a_request_target_or_off(void **)
+{
+    static const char *const invalid[] = { "a.test,check", "a.test,check=health",
+                                           "a.test,check=/a b", "a.test,check=/a\nHost: b",
+                                           "a.test,redirect=b.test,check=off" };
+
+    assert_int_equal(sw_route_parse("a.test,check=/up?full=1", &route, &err), 0);
+    assert_string_equal(route.check, "/up?full=1");
+    assert_false(route.is_unchecked);
+    assert_int_equal(sw_route_parse("a.test,check=off", &route, &err), 0);
+    assert_true(route.is_unchecked);
+    for (size_t i = 0; i < SW_ARRAY_LEN(invalid); i++)
+        assert_int_equal(sw_route_parse(invalid[i], &route, &err), SW_E_INVALID);
+}
+
 static void spellings_of_one_route_have_one_name(void **state)
 {
     static const char *const texts[] = { "a.test/Api", "A.Test./Api/",
@@ -181,6 +196,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_options_are_read),
+        cmocka_unit_test(check_is_a_request_target_or_off),
         cmocka_unit_test(spellings_of_one_route_have_one_name),
         cmocka_unit_test(a_header_in_quotes_may_have_commas_and_quotes),
         cmocka_unit_test(quotes_around_the_value_of_a_header_are_removed_unless_it_needs_them),

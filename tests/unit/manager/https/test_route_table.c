@@ -403,7 +403,7 @@ static void check_warning(Swarm__V1__Service *next, const Swarm__V1__ServiceSpec
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
 
-    route_labels_warn(m.view, next->spec, was, false, &found);
+    route_labels_warn(m.view, next->spec, was, (struct route_request){ 0 }, &found);
     pb_free(next);
     if (found.n != (part != NULL) || (part != NULL && strstr(found.v[0], part) == NULL))
         fail_msg("%zu warnings instead of \"%s\": %s", found.n, part != NULL ? part : "",

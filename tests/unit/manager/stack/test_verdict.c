@@ -28,6 +28,8 @@ static const struct {
       STACK_HOLD(NOTHING_WORKED) },
     { { BROKEN, .is_restored = true, .is_not_caused = true }, STACK_FAIL, STACK_HOLD(RESTORED) },
     { { BROKEN, .is_not_caused = true, .stated_by = "web" }, STACK_FAIL, STACK_HOLD(NOT_CAUSED) },
+    { { BROKEN, .route = STACK_ROUTE_STILL_BROKEN }, STACK_FAIL, STACK_HOLD(NOT_CAUSED) },
+    { { BROKEN, .route = STACK_ROUTE_BROKEN }, STACK_WITHDRAW, STACK_HOLD(NONE) },
     { { BROKEN, .stated_by = "web", .migrating = "migrate" }, STACK_FAIL, STACK_HOLD(STATED) },
     { { BROKEN, .migrating = "migrate", .refused = "db" }, STACK_WAIT, STACK_HOLD(NONE) },
     { { BROKEN, .migrating = "migrate", .is_overdue = true }, STACK_FAIL, STACK_HOLD(DATA) },

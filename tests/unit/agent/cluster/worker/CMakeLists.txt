@@ -1,4 +1,6 @@
 swarm_test(test_worker_awaited_ports SOURCES test_awaited_ports.c USES agent_worker)
+swarm_test(test_worker_readiness SOURCES test_readiness.c USES agent_worker)
+target_link_options(test_worker_readiness PRIVATE -Wl,--wrap=ctr_ask,--wrap=ctr_ask_cancel)
 swarm_test(test_worker_contents SOURCES test_contents.c USES agent_worker)
 swarm_test(test_worker_db SOURCES test_db.c USES agent_worker)
 swarm_test(test_worker_image_files SOURCES test_image_files.c USES agent_worker)

@@ -59,7 +59,9 @@ static void a_new_stated_port_replaces_one_that_is_not_stated(void **state)
 
 static void a_task_that_starts_again_awaits_its_own_ports(void **state)
 {
-    const Swarm__V1__TaskStatus s = { .n_listening = 1, .listening = (uint32_t[]){ 81 } };
+    const Swarm__V1__TaskStatus s = { .state = SWARM__V1__TASK_STATE__TASK_RUNNING,
+                                      .n_listening = 1,
+                                      .listening = (uint32_t[]){ 81 } };
 
     (void)state;
     assert_int_equal(awaited_ports_missing(AWAITED(80), &s, FOUND(80)), 81);
