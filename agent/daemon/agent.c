@@ -639,6 +639,11 @@ static bool find_written(void *arg, const struct worker_task *t, int64_t since_n
     return task_mounts_find_written(((struct agent *)arg)->mounts, t, since_ns, out);
 }
 
+static bool list_data(void *arg, const struct worker_task *t, struct sw_strs *out)
+{
+    return task_mounts_list_data(((struct agent *)arg)->mounts, t, out);
+}
+
 static void build_mounts(struct agent *a)
 {
     const struct task_mounts_options o = { .loop = a->loop,
@@ -694,6 +699,7 @@ static int build_containers(struct agent *a, struct sw_err *err)
         .await_token = await_token,
         .may_start = may_start,
         .find_written = find_written,
+        .list_data = list_data,
         .arg = a,
     };
     int r;

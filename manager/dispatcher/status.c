@@ -229,6 +229,8 @@ static bool is_old(const Swarm__V1__TaskStatus *known, const Swarm__V1__TaskStat
     /* An ended task is not written again for its code, because that would change the time of its end. */
     if (b->state <= SWARM__V1__TASK_STATE__TASK_RUNNING && b->reason != known->reason)
         return false;
+    if (b->state == SWARM__V1__TASK_STATE__TASK_STARTING && b->writes != known->writes)
+        return false;
     return strcmp(b->message, known->message) == 0 && strcmp(b->err, known->err) == 0 &&
            strcmp(b->container_id, known->container_id) == 0 && b->pid == known->pid &&
            b->has_exit_code == known->has_exit_code && b->exit_code == known->exit_code &&

@@ -425,6 +425,11 @@ bool task_mounts_find_written(struct task_mounts *m, const struct worker_task *t
     return task_places_find_written(&m->finder, t, since_ns, out);
 }
 
+bool task_mounts_list_data(struct task_mounts *m, const struct worker_task *t, struct sw_strs *out)
+{
+    return task_places_list_data(&m->finder, t, out);
+}
+
 /* ---- backups --------------------------------------------------------------------------------- */
 
 void task_mounts_examine(struct task_mounts *m)

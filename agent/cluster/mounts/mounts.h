@@ -34,6 +34,8 @@ void task_mounts_start(struct task_mounts *m, struct worker *w);
 void task_mounts_refresh(struct task_mounts *m);
 /** task_mounts_may_start() - implements worker_options.may_start. */
 bool task_mounts_may_start(struct task_mounts *m, const struct worker_task *t, uint64_t waited_ms);
+/** task_mounts_list_data() - implements worker_options.list_data. */
+bool task_mounts_list_data(struct task_mounts *m, const struct worker_task *t, struct sw_strs *out);
 /** task_mounts_find_written() - implements worker_options.find_written. */
 bool task_mounts_find_written(struct task_mounts *m, const struct worker_task *t, int64_t since_ns,
                               struct sw_strs *out);

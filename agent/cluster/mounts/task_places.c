@@ -6,12 +6,14 @@
 
 #include "agent/cluster/mounts/path_changes.h"
 #include "agent/cluster/mounts/scanner.h"
+#include "agent/cluster/worker/translate.h"
 #include "agent/cluster/worker/worker.h"
 #include "agent/volume/local.h"
 #include "common/base/time.h"
 #include "common/crypto/anonymous_volume.h"
 #include "common/project/mount.h"
 #include "common/rules/service/container_path.h"
+#include "common/rules/service/volume.h"
 #include "common/rules/service/volume_name.h"
 #include "proto/data_mount.h"
 
@@ -265,4 +267,50 @@ bool task_places_find_written(struct task_places *f, const struct worker_task *t
             sw_strs_insert(out, t->slots[i].target);
     }
     return e.complete;
+}
+
+/* ---- the data of a task ---------------------------------------------------------------------- */
+
+/* Return: false unless the files of the volume are in a directory of this node. */
+static bool add_volume(const struct task_places *f, const char *name, const char *subpath,
+                       struct sw_strs *out)
+{
+    const struct local_volume *v = local_volume_find(f->volumes, name);
+    SW_CLEANUP(sw_free_ptr) char *path = nullptr;
+
+    if (v == nullptr || v->identity == nullptr)
+        return false;
+    path = sw_asprintf("%s/%s", v->path, subpath);
+    sw_strs_insert(out, path);
+    return true;
+}
+
+bool task_places_list_data(struct task_places *f, const struct worker_task *t, struct sw_strs *out)
+{
+    const struct sw_labels labels = translate_labels(t->assigned);
+    const Swarm__V1__ContainerSpec *c = container_of_task(t);
+    const struct visit v = { .f = f, .t = t };
+    bool is_complete = t->spec != nullptr;
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+
+        if (m->read_only || data_mount_kind(m) == DATA_MOUNT_NONE ||
+            data_mount_kind(m) == DATA_MOUNT_ANONYMOUS || !sw_mount_is_data(&labels, m->target))
+            continue;
+        if (host_path_of(&v, m) != nullptr)
+            sw_strs_insert(out, host_path_of(&v, m));
+        else
+            is_complete &= data_mount_kind(m) == DATA_MOUNT_NAMED && !m->replicated &&
+                           add_volume(f, m->source, m->volume_subpath, out);
+    }
+    for (const struct worker_slot_volume *s = t->slots; s < t->slots + t->n_slots; s++) {
+        const struct place *p = sw_mount_is_data(&labels, s->target) ? visit_slot(&v, s) : nullptr;
+
+        if (p != nullptr)
+            sw_strs_insert(out, p->path);
+        else if (s->named && sw_mount_is_data(&labels, s->target))
+            is_complete &= add_volume(f, s->name, "", out);
+    }
+    return is_complete;
 }

@@ -27,5 +27,7 @@ bool task_places_may_start(struct task_places *f, const struct worker_task *t, b
 /** task_places_find_written() - implements worker_options.find_written. The table must have the named volumes of @t. */
 bool task_places_find_written(struct task_places *f, const struct worker_task *t, int64_t since_ns,
                               struct sw_strs *out);
+/** task_places_list_data() - implements worker_options.list_data. */
+bool task_places_list_data(struct task_places *f, const struct worker_task *t, struct sw_strs *out);
 
 #endif

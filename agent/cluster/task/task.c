@@ -594,6 +594,14 @@ void task_add_written(struct task *t, const char *path)
     pb_add(&data->n_written, &data->written, sw_strdup(path));
 }
 
+void task_set_writes(struct task *t, Swarm__V1__TaskStatus__Writes writes)
+{
+    if (t->status->state > STATE(RUNNING) || t->status->writes == writes)
+        return;
+    t->status->writes = writes;
+    t->unreported |= t->status->state == STATE(STARTING); /* otherwise with the next state */
+}
+
 void task_on_exited(struct task *t, int exit_code, const char *why)
 {
     if (task_stops_for_restart(t))

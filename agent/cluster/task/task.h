@@ -185,6 +185,8 @@ void task_add_notice(struct task *t, const char *text);
 void task_add_image_volume(struct task *t, const char *path);
 /** task_add_written() - add @path, which is copied, to TaskData.written. Call it just before task_on_stopped(). */
 void task_add_written(struct task *t, const char *path);
+/** task_set_writes() - set TaskStatus.writes, unless its end has been reported. */
+void task_set_writes(struct task *t, Swarm__V1__TaskStatus__Writes writes);
 /** task_on_exited() - the process ended, by itself or by stop(). @why: extra text such as "out of
  * memory", or NULL. */
 void task_on_exited(struct task *t, int exit_code, const char *why);

@@ -111,6 +111,7 @@ void unit_free(struct unit *u)
     unit_one_off_tell(u, NULL);
     unit_proxy_free(u);
     unit_listen_free(u);
+    unit_writes_free(u);
     unit_project_cancel(u);
     (void)unit_cancel_start(u);
     volume_wait_remove(u);
@@ -153,6 +154,7 @@ void unit_run(struct unit *u)
     }
     unit_project_update(u);
     unit_one_off_hold(u);
+    unit_writes_update(u);
     next = task_step(u->task, now);
     if (!task_holds_resources(u->task))
         unit_one_off_tell(u, task_status(u->task));

@@ -62,6 +62,7 @@ struct unit {
     struct unit_one_off one_off;
     struct unit_proxy *proxy;   /* see unit_proxy.c; NULL for other tasks */
     struct unit_listen *listen; /* see listen/unit_listen.c; or NULL */
+    struct unit_writes *writes; /* see files/unit_writes.c; or NULL */
     /* Loaded from the database, and kept until @task is created. */
     Swarm__V1__AssignedTask *old_task;
     Swarm__V1__TaskStatus *old_status;
@@ -194,6 +195,15 @@ const char *unit_series(const Swarm__V1__AssignedTask *t);
 [[nodiscard]] int unit_files_take(const struct unit *u, struct sw_err *err);
 /** unit_files_leave() - before the container of a deleted task is removed, pass its files back to an earlier one. */
 void unit_files_leave(const struct unit *u);
+
+/* files/unit_writes.c */
+/** unit_writes_begin() - call it just before ctr_start(). */
+void unit_writes_begin(struct unit *u);
+/** unit_writes_update() - before task_step(), withdraw what an earlier swarmd has reported. */
+void unit_writes_update(struct unit *u);
+/** unit_writes_end() - the container has stopped. Return: false to be called again soon; it is true after a second. */
+bool unit_writes_end(struct unit *u);
+void unit_writes_free(struct unit *u);
 
 /* unit_end.c */
 /** unit_on_stopped() - the container has stopped. Call task_on_stopped(), at once or after the examination of the

@@ -28,7 +28,7 @@ static void examine(struct unit *u)
 
     if (state >= SWARM__V1__TASK_STATE__TASK_STARTING && u->w->o.find_written != NULL)
         unit_visit(u, ask, &q);
-    if (q.complete) {
+    if (unit_writes_end(u) && q.complete) {
         slot_volumes_end(u, &q.written);
         for (size_t i = 0; i < q.written.n; i++)
             task_add_written(u->task, q.written.v[i]);

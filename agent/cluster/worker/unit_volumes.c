@@ -162,6 +162,7 @@ static void on_start_timer(void *arg)
     }
     (void)unit_cancel_start(u);
     if (r == 0) {
+        unit_writes_begin(u);
         ctr_start(u->ctr);
         return;
     }
@@ -182,6 +183,7 @@ void unit_start_ctr(struct unit *u)
     unit_store_claims(u);
     r = check_start(u, 0, &err);
     if (r == 0) {
+        unit_writes_begin(u);
         ctr_start(u->ctr);
         return;
     }

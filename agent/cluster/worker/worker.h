@@ -63,6 +63,9 @@ struct worker_options {
      * WORKER_EXAMINATION_MS. */
     bool (*find_written)(void *arg, const struct worker_task *t, int64_t since_ns,
                          struct sw_strs *out);
+    /** list_data() - add to @out the paths of the node that have the data to which @t can write. May be NULL.
+     * Return: false if it has further data, such as a volume of a plugin. */
+    bool (*list_data)(void *arg, const struct worker_task *t, struct sw_strs *out);
     void *arg;
 };
 

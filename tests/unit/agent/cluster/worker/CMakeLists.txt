@@ -4,6 +4,7 @@ target_link_options(test_worker_readiness PRIVATE -Wl,--wrap=ctr_ask,--wrap=ctr_
 swarm_test(test_worker_contents SOURCES test_contents.c USES agent_worker)
 swarm_test(test_worker_db SOURCES test_db.c USES agent_worker)
 swarm_test(test_worker_image_files SOURCES test_image_files.c USES agent_worker)
+swarm_test(test_worker_last_write SOURCES test_last_write.c USES agent_worker)
 swarm_test(test_worker_spec SOURCES test_spec.c USES agent_worker)
 swarm_test(test_worker_spec_options SOURCES test_spec_options.c USES agent_worker)
 swarm_test(test_worker_log_options SOURCES test_log_options.c USES agent_worker)
