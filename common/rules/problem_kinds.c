@@ -152,7 +152,7 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .predicate = "has failed",
       .meaning = "The last deploy or rollback has failed, and was not withdrawn, or its withdrawal "
                  "has failed too. "
-                 "It ends when the revision works unmodified, or with the next deploy or rollback.",
+                 "It ends when all its services work, or with the next deploy or rollback.",
       .remedy =
           "Remove the cause and deploy again, or return to an earlier revision with \"swarm stack "
           "rollback NAME\". That does not undo migrations or other changes of data.",

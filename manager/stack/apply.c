@@ -84,6 +84,8 @@ static void write_member(const struct batch *b, uint64_t key, const Swarm__V1__S
     m.spec_version = p->service->spec_version;
     m.fingerprint = stack_fingerprint(p->service->spec, item->keeps_replicas);
     if (p->is_changed) {
+        if (p->only_restarts && !stack_has_changed(x->stack, &m))
+            m.restarted_pass = x->stack->pass;
         m.pass = x->stack->pass;
         m.changed_ns = (uint64_t)x->now_ns;
     }
@@ -119,6 +121,11 @@ static int write_service(struct batch *b, uint64_t key, bool is_kept, struct sw_
                            .runs = item->is_step && a->is_project && !restores && !is_kept,
                            .skips = runs_once && restores };
 
+    /* The failed revision had not changed it, and a user has since. */
+    if (a->is_withdrawn && s != NULL && member != NULL && member->item == key &&
+        !stack_has_changed(x->stack, member) && member->service == s->o->key &&
+        stack_service_is_modified(x->view, s->s))
+        return 0;
     /* A deploy gives a kept service only the new content of its secrets, and that must not run a job. */
     if (p.mode == STACK_PUT_KEEP && (s == NULL || runs_once)) {
         p.service = s != NULL ? s->s : NULL;

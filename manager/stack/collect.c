@@ -108,6 +108,7 @@ static void need_revisions(struct collection *c)
 
     (void)add_files_of(c, s->target, &c->needed);
     (void)add_files_of(c, s->good, &c->needed);
+    (void)add_files_of(c, s->attempt->previous, &c->needed);
     (void)add_files_of(c, previous != NULL ? previous->number : 0, &c->needed);
     for (size_t i = s->n_revisions; i-- > 0;) {
         SW_CLEANUP(sw_map_fini) struct sw_map more = { 0 };

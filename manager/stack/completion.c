@@ -14,7 +14,7 @@
 
 #define TASK(name) SWARM__V1__TASK_STATE__TASK_##name
 
-bool stack_service_works(const struct view_service *s, bool is_step)
+static bool has_replicas(const struct view_service *s, bool is_step, uint64_t enough)
 {
     uint64_t n = 0;
 
@@ -30,8 +30,18 @@ bool stack_service_works(const struct view_service *s, bool is_step)
              spec_is_current_but_placement(view_task_spec(t, NULL), s->s->spec);
     }
     return !update_attempt_has_failed(s->s) &&
-           (mode_is_replicated(s->s->spec) ? n >= mode_replicas(s->s->spec)
+           (mode_is_replicated(s->s->spec) ? n >= SW_MIN(mode_replicas(s->s->spec), enough)
                                            : n > 0 || s->n_tasks == 0);
+}
+
+bool stack_service_works(const struct view_service *s, bool is_step)
+{
+    return has_replicas(s, is_step, UINT64_MAX);
+}
+
+bool stack_service_serves(const struct view_service *s, bool is_step)
+{
+    return has_replicas(s, is_step, 1);
 }
 
 static bool has_completed_task(const struct view_service *s)
@@ -54,11 +64,8 @@ static bool is_skipped(const struct view_service *s)
 static bool has_run_to_its_end(const struct view_service *s)
 {
     const Swarm__V1__ServiceSpec *spec = s->s->spec;
-    const Swarm__V1__RestartPolicy *restart = spec->task->restart;
 
-    if (mode_is_job(spec) ||
-        (restart != nullptr ? restart->condition == SWARM__V1__RESTART_POLICY__CONDITION__ANY
-                            : !compose_ends_on_success(spec, spec->task)))
+    if (mode_is_job(spec) || !compose_may_complete(spec))
         return false;
     service_each_task(t, s)
     {

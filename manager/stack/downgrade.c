@@ -175,13 +175,13 @@ static const Swarm__V1__ServiceSpec *spec_in(const struct stack_return *to, size
     return nullptr;
 }
 
-/* A rollback brings no new image. Return: the last revision up to the restored one that has deployed @old; or 0. */
+/* A rollback or a withdrawal brings no new image. Return: the last revision up to the restored one that has deployed @old; or 0. */
 static uint64_t deploy_of_old(const struct stack_return *to, const Swarm__V1__ServiceSpec *old)
 {
     for (size_t i = to->stack->n_revisions; i-- > 0;) {
         const Swarm__V1__StackRevision *r = to->stack->revisions[i];
 
-        if (r->number <= to->revision && r->origin != STACK_ORIGIN(ROLLBACK) &&
+        if (r->number <= to->revision && r->restores == 0 &&
             has_image(spec_in(to, i, old->annotations->name), old->task->container))
             return r->number;
     }
@@ -194,7 +194,7 @@ static bool is_newer(const struct history *h, const Swarm__V1__ContainerSpec *c)
     const Swarm__V1__Stack *s = h->to->stack;
 
     for (size_t i = s->n_revisions; i-- > 0;) {
-        if (s->revisions[i]->origin != STACK_ORIGIN(ROLLBACK) && has_image(h->specs[i], c))
+        if (s->revisions[i]->restores == 0 && has_image(h->specs[i], c))
             return s->revisions[i]->number > h->old_deploy;
     }
     return true;
@@ -224,11 +224,19 @@ static enum relation relation_of(const struct history *h, const Swarm__V1__Conta
     return !image.is_declared && is_newer(h, c) ? MAY_CONVERT : HARMLESS;
 }
 
+/* @t has run. If the task before it has been deleted, that may have written. */
 static bool counts_as_writer(const struct history *h, const struct view_task *t)
 {
-    return !h->to->is_withdrawal ||
-           (status_state(t->t) == SWARM__V1__TASK_STATE__TASK_SHUTDOWN &&
-            !spec_is_current(view_task_spec(t, nullptr), t->service->s->spec));
+    const Swarm__V1__TaskStatus *status = t->t->status;
+    const bool has_failed = h->to->failed != nullptr &&
+                            strcmp(h->to->failed, t->service->s->spec->annotations->name) == 0;
+
+    return status == nullptr || status->writes != SWARM__V1__TASK_STATUS__WRITES__NOTHING ||
+           status->interrupted ||
+           !(status_ended(t->t) ||
+             (has_failed && status->state == SWARM__V1__TASK_STATE__TASK_STARTING)) ||
+           (!t->t->by_update && t->t->replaces != 0 &&
+            view_task(h->to->view, t->t->replaces) == nullptr);
 }
 
 /* Tasks show what a revision has done that did not work as a whole. Those before the last one with the old base

@@ -15,8 +15,8 @@ struct stack_return { /* all borrowed */
     const struct view *view;
     const Swarm__V1__Stack *stack;
     uint64_t revision; /* the number of the one that it returns to */
-    /* Only tasks count that an update has stopped. failure.c judges those of the failed revision itself. */
-    bool is_withdrawal;
+    /* The service for whose failure it returns, or NULL. Its task has had its time, so it counts as it is even if it is still starting. */
+    const char *failed;
 };
 
 /** stack_find_newer_writer() - the newer image under which the service @name has written data, if @old, a

@@ -255,6 +255,44 @@ void stack_draft_keep_objects(struct stack_draft *d, const struct view *v,
         keep_file(d, v, view_object(v, revision_ref_at(t, i).key), stack, &seen);
 }
 
+/* Its tasks could not start again without them. */
+static void keep_dependencies(struct stack_draft *d, const struct view *v,
+                              const Swarm__V1__ServiceSpec *spec, struct sw_map *names)
+{
+    const struct sw_labels labels = service_labels(spec);
+    struct sw_dependencies all;
+    struct sw_label_err ignored;
+
+    (void)sw_dependencies_parse(&labels, &all, &ignored);
+    for (size_t i = 0; i < all.n; i++) {
+        const struct view_service *s = view_service_by_name(v, all.v[i].service);
+
+        if (s == nullptr ||
+            !stack_owns(stack_name_of(spec->annotations), s->s->spec->annotations) ||
+            sw_strmap_get(names, s->s->spec->annotations->name) != nullptr)
+            continue;
+        stack_draft_keep(d, v, s);
+        stack_draft_keep_objects(d, v, s);
+        sw_strmap_set(names, d->kept.v[d->kept.n - 1]->service->spec->annotations->name, d);
+    }
+}
+
+void stack_draft_hold(struct stack_draft *d, const struct view *v, Swarm__V1__StackItem *item,
+                      struct sw_map *names)
+{
+    const struct view_service *s = view_service_by_name(v, item->service->spec->annotations->name);
+    size_t next = d->kept.n;
+
+    (void)sw_strmap_del(names, item->service->spec->annotations->name); /* its key is freed */
+    pb_free(item->service);
+    item->service = stack_draft_describe(v, s);
+    sw_strmap_set(names, item->service->spec->annotations->name, d);
+    stack_draft_keep_objects(d, v, s);
+    keep_dependencies(d, v, item->service->spec, names);
+    while (next < d->kept.n) /* they may have their own */
+        keep_dependencies(d, v, d->kept.v[next++]->service->spec, names);
+}
+
 static void mark_steps(const struct stack_items *services)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map by_name = { 0 };

@@ -39,6 +39,10 @@ void stack_draft_keep_objects(struct stack_draft *d, const struct view *v,
                               const struct view_service *s);
 /** stack_draft_keep() - append the service @s to d->kept, as it is now. */
 void stack_draft_keep(struct stack_draft *d, const struct view *v, const struct view_service *s);
+/** stack_draft_hold() - replace @item of @d with its service as it is now, which must exist. @d also gets the objects that this uses, and as kept
+ * ones the services that it depends on. @names: those of the services of @d; it is kept up to date. */
+void stack_draft_hold(struct stack_draft *d, const struct view *v, Swarm__V1__StackItem *item,
+                      struct sw_map *names);
 /** stack_draft_find() - fill the empty @d with what the stack @name runs now, if its target revision does not describe
  * that. Return: false if it does, or if the stack has no service. */
 bool stack_draft_find(struct stack_draft *d, const struct view *v, const char *name);

@@ -24,9 +24,10 @@
 
 struct pass {
     char *stack;
-    uint64_t key, number; /* of the stack's record, and Stack.pass */
-    bool is_followed;     /* otherwise its findings are only kept for watches that begin late */
-    bool is_paused;       /* by the last verdict */
+    uint64_t key, number;   /* of the stack's record, and Stack.pass */
+    bool is_followed;       /* otherwise its findings are only kept for watches that begin late */
+    bool is_paused;         /* by the last verdict */
+    uint64_t first_new_key; /* Stack.first_new_key; 0 for stack_judge_new_for() */
     bool has_changes, has_removed;
     int64_t progress_ns;
     struct finding *findings; /* in the order of the manifest */
@@ -38,6 +39,7 @@ struct pass {
     struct view_cursor tasks;
     struct sw_verdict verdict;
     uint64_t version, spec_version;
+    int64_t failures_ms; /* they count from then */
 };
 
 struct stack_judge {
@@ -98,6 +100,7 @@ static struct pass *follow(struct stack_judge *j, const Swarm__V1__Resource *r)
     p = pass_new(j, r->name, stack_manifest(j->source.view, stack, stack->target)->n_services);
     p->key = r->meta->key;
     p->number = stack->pass;
+    p->first_new_key = stack->first_new_key;
     return p;
 }
 
@@ -106,6 +109,19 @@ static const struct view_service *service_of(const struct view *v, const struct 
     const struct view_object *o = view_by_name(v, VIEW_SERVICE, f->name);
 
     return o != NULL && (f->version == 0 || f->key == o->key) ? view_as_service(o) : NULL;
+}
+
+/* A withdrawal answers only for what it takes back. */
+static bool is_own(const Swarm__V1__Stack *stack, const Swarm__V1__StackMember *m, const char *name)
+{
+    const Swarm__V1__StackAttempt *a = stack->attempt;
+
+    for (size_t i = 0; i < a->n_held; i++) {
+        if (strcmp(a->held[i]->service, name) == 0)
+            return false;
+    }
+    return m == NULL ||
+           (stack_has_changed(stack, m) && (!a->is_withdrawn || m->pass == stack->pass));
 }
 
 static void load_next(const struct view *v, const Swarm__V1__Stack *stack, struct pass *p)
@@ -118,9 +134,12 @@ static void load_next(const struct view *v, const Swarm__V1__Stack *stack, struc
 
     f->name = sw_strdup(item != NULL ? item->spec->annotations->name : "");
     s = service_of(v, f);
-    m = s != NULL ? stack_member(v, s->s) : NULL;
+    m = s != NULL
+            ? stack_member(v, s->s)
+            : resource_get(v, RESOURCE_STACK_MEMBER, f->name, &swarm__v1__stack_member__descriptor);
     f->is_step = item != NULL && item->is_step;
     f->is_changed = m != NULL && m->pass == stack->pass;
+    f->is_own = is_own(stack, m, f->name);
     f->since_ms = state_ms(SW_MAX(stack->attempt->began_ns, m != NULL ? m->changed_ns : 0));
     f->is_outdated = true;
     p->has_changes |= f->is_changed;
@@ -239,6 +258,13 @@ static bool begin_next(const struct judge_context *c, struct pass *p)
     if (s == NULL)
         return true;
     p->spec_version = s->s->spec_version;
+    p->failures_ms = p->current->since_ms;
+    if (p->key != 0) {
+        const int64_t up_ms = judge_dependencies_up_ms(c, s, &p->by_name, p->first_new_key);
+
+        p->current->has_starting_dependency = up_ms >= c->now_ms;
+        p->failures_ms = SW_MAX(p->failures_ms, up_ms + p->current->has_starting_dependency);
+    }
     p->verdict.service = verdict_input_service(s->s);
     p->verdict.service.until_complete = p->current->is_step;
     view_cursor_open_tasks(&p->tasks, c->source->view, s->o->key);
@@ -249,7 +275,9 @@ static void note_progress(struct pass *p, const Swarm__V1__Task *t)
 {
     int64_t at_ns = 0;
 
-    if (status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE)
+    if (status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE ||
+        (status_state(t) == SWARM__V1__TASK_STATE__TASK_SHUTDOWN &&
+         t->spec_version != p->spec_version))
         at_ns = state_task_ms(t) * SW_NS_PER_MS;
     else if (status_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING && status_wanted(t))
         at_ns = (int64_t)t->status->running_ns;
@@ -269,7 +297,7 @@ static size_t continue_current(struct stack_judge *j, const struct judge_context
         const struct view_task *t = view_as_task(o);
 
         note_progress(p, t->t);
-        verdict_input_add(j->source.problems, t, f->since_ms, c->now_ns, &p->verdict);
+        verdict_input_add(j->source.problems, t, p->failures_ms, c->now_ns, &p->verdict);
         return t->t->spec_version != p->spec_version ? WORK_OUTDATED_TASK : 1;
     }
     s = service_of(j->source.view, f);
@@ -295,6 +323,8 @@ static bool work_on(struct stack_judge *j, const Swarm__V1__Stack *stack, struct
         .source = &j->source,
         .now_ns = now_ns,
         .now_ms = now_ns / SW_NS_PER_MS,
+        .may_withdraw = stack != NULL && stack->attempt->is_project &&
+                        !stack->attempt->is_withdrawn && stack->attempt->previous != 0,
         .is_going_back = stack != NULL && (stack->attempt->is_withdrawn ||
                                            stack->attempt->kind == STACK_KIND(ROLLBACK)),
     };
@@ -336,23 +366,60 @@ static void note_up(const struct finding *f, int64_t now_ms, struct stack_findin
     }
 }
 
-static void summarize(const struct pass *p, int64_t now_ms, struct stack_findings *out)
+/* A route that has worked before the request shows a fault of the revision, whichever service has it. */
+static bool answers_for(const struct finding *f)
 {
-    const struct finding *failed = NULL, *pending = NULL;
-    bool is_complete = p->n_loaded == p->n, is_settled = p->current == NULL, is_paused = false;
+    return f->is_own || f->route == STACK_ROUTE_BROKEN;
+}
+
+/* True if the failure of @f says nothing about the revision. */
+static bool is_side_failure(const struct pass *p, const struct finding *f)
+{
+    return p->key != 0 && (f->kind == FAILURE_STOPPED || !answers_for(f));
+}
+
+/* Return: the finding that the others wait for, if possible one of the revision's own; NULL if none is pending. With @has_failure, a
+ * service does not count that waits for a failed one. */
+static const struct finding *find_pending(const struct view *v, const struct pass *p,
+                                          bool has_failure)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map blocked = { 0 };
+    const struct finding *found = NULL;
+
+    for (struct finding *f = p->findings; f < p->findings + p->n_loaded; f++) {
+        if (f->state != STACK_PENDING || f->text == NULL)
+            continue;
+        if (has_failure && f->awaits_dependency && service_of(v, f) != NULL &&
+            judge_is_blocked(service_of(v, f), &p->by_name, &blocked))
+            sw_strmap_set(&blocked, f->name, f);
+        else if (found == NULL || (found->awaits_question != f->awaits_question
+                                       ? found->awaits_question
+                                       : answers_for(f) && !answers_for(found)))
+            found = f;
+    }
+    /* The routes are asked only when all changed services are up. */
+    return found != NULL && found->awaits_question && blocked.len > 0 ? NULL : found;
+}
+
+static void summarize(const struct view *v, const struct pass *p, int64_t now_ms,
+                      struct stack_findings *out)
+{
+    const struct finding *failed = NULL, *side = NULL, *pending;
+    bool is_complete = p->n_loaded == p->n, is_settled = p->current == NULL, is_paused = false,
+         has_own_pending = false;
 
     out->is_up = is_complete;
     for (const struct finding *f = p->findings; f < p->findings + p->n_loaded; f++) {
+        const struct finding **first = is_side_failure(p, f) ? &side : &failed;
+
         note_up(f, now_ms, out);
         out->again_ms = SW_MIN(out->again_ms, due_ms(f));
         is_complete &= f->text != NULL;
         is_settled &= due_ms(f) > now_ms && !f->is_outdated;
         is_paused |= f->state == STACK_PAUSED;
-        if (f->state == STACK_FAILED && (failed == NULL || f->kind < failed->kind))
-            failed = f;
-        if (f->state == STACK_PENDING && f->text != NULL &&
-            (pending == NULL || (pending->awaits_question && !f->awaits_question)))
-            pending = f;
+        has_own_pending |= f->state == STACK_PENDING && answers_for(f);
+        if (f->state == STACK_FAILED && (*first == NULL || f->kind < (*first)->kind))
+            *first = f;
         /* The orchestrator acts a moment after a change. */
         if ((f->is_changed || f->version != 0) && f->ready_ms != 0 &&
             llabs(now_ms - f->ready_ms) < SETTLE_MS) {
@@ -360,14 +427,21 @@ static void summarize(const struct pass *p, int64_t now_ms, struct stack_finding
             is_settled = false;
         }
     }
+    pending = find_pending(v, p, side != NULL);
+    out->changes_work =
+        is_complete && is_settled && failed == NULL && !has_own_pending && !is_paused;
     if (is_complete && failed != NULL) {
         explain(failed, out);
         out->finding = STACK_FAILED;
-        out->is_not_caused = failed->kind == FAILURE_EXTERNAL || failed->kind == FAILURE_STOPPED;
-        out->removal_is_due = !p->has_removed && failed->kind == FAILURE_STOPPED &&
-                              pending == NULL && is_settled && !is_paused;
+        out->is_not_caused = failed->kind == FAILURE_EXTERNAL;
     } else if (pending != NULL) {
         explain(pending, out);
+        out->is_not_caused = !answers_for(pending);
+    } else if (side != NULL) {
+        explain(side, out);
+        out->finding = is_complete && is_settled ? STACK_FAILED : STACK_PENDING;
+        out->is_not_caused = true;
+        out->removal_is_due = out->changes_work && !p->has_removed;
     } else if (is_complete && is_settled) {
         out->finding = is_paused ? STACK_PAUSED : STACK_READY;
     }
@@ -387,7 +461,7 @@ void stack_judge_step(struct stack_judge *j, const char *name, int64_t now_ns,
     p = follow(j, r);
     if (!work_on(j, stack, p, now_ns))
         out->again_ms = 0;
-    summarize(p, now_ns / SW_NS_PER_MS, out);
+    summarize(j->source.view, p, now_ns / SW_NS_PER_MS, out);
     out->progress_ns = p->progress_ns;
     if (j->changes != changes || p->is_paused != (out->finding == STACK_PAUSED))
         j->source.on_findings(j->source.arg, name);
@@ -399,7 +473,7 @@ void stack_judge_step_services(struct stack_judge *j, int64_t now_ns, struct sta
     *out = (struct stack_findings){ .service = "", .text = "", .again_ms = INT64_MAX };
     if (!work_on(j, NULL, j->only, now_ns))
         out->again_ms = 0;
-    summarize(j->only, now_ns / SW_NS_PER_MS, out);
+    summarize(j->source.view, j->only, now_ns / SW_NS_PER_MS, out);
 }
 
 void stack_judge_note_removal(struct stack_judge *j, const char *name)
@@ -407,6 +481,13 @@ void stack_judge_note_removal(struct stack_judge *j, const char *name)
     struct pass *p = sw_strmap_get(&j->passes, name);
 
     p->has_removed = true;
+}
+
+void stack_judge_note_progress(struct stack_judge *j, const char *name, int64_t at_ns)
+{
+    struct pass *p = sw_strmap_get(&j->passes, name);
+
+    p->progress_ns = SW_MAX(p->progress_ns, at_ns);
 }
 
 /* ---- for watches and descriptions ------------------------------------------------------------ */
@@ -455,6 +536,7 @@ struct stack_judge *stack_judge_new_for(const struct stack_judge_source *source,
         *f = (struct finding){ .name = sw_strdup(s->name),
                                .is_step = s->is_step,
                                .is_changed = s->is_changed,
+                               .is_own = true,
                                .since_ms = s->since_ms,
                                .key = s->key,
                                .version = s->version,

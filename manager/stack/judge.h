@@ -34,16 +34,19 @@ struct stack_findings {
     const char *service; /* borrowed until the next call, as is @text; "" if there is none */
     const char *text;
     uint64_t task; /* the key of the task that explains it; 0: none */
-    /* Returning to another revision would not help, or would undo what a user has done: the service was changed
-     * by hand, stopped or removed, or a task has started without its data. */
+    /* Returning to another revision would not help, or would undo what a user has done: the revision has not changed the
+     * service, a user has since, or a task has started without its data. */
     bool is_not_caused;
-    /* It has failed, but every service works that a user has not stopped. Until stack_judge_note_removal(). */
+    bool
+        changes_work; /* every service that the revision has changed works, or has been stopped by a user */
+    /* It has failed although those work. Until stack_judge_note_removal(). */
     bool removal_is_due;
     enum stack_route_fault route; /* if the answer of a route is the reason */
     bool
         is_up; /* the new tasks of all changed services get the connections, so the routes can be asked */
     /* Both by the wall clock. */
-    int64_t progress_ns; /* when a task of the pass last became ready or completed; 0: never */
+    int64_t
+        progress_ns; /* when a task of the pass last became ready, completed or was stopped; 0: never */
     int64_t again_ms; /* when time alone may change it; 0: there is work left; INT64_MAX: never */
 };
 
@@ -72,6 +75,8 @@ void stack_judge_step(struct stack_judge *j, const char *name, int64_t now_ns,
                       struct stack_findings *out);
 /** stack_judge_note_removal() - the current pass of the followed stack @name has no service left to remove. */
 void stack_judge_note_removal(struct stack_judge *j, const char *name);
+/** stack_judge_note_progress() - count @at_ns as progress of that pass. */
+void stack_judge_note_progress(struct stack_judge *j, const char *name, int64_t at_ns);
 /** stack_judge_forget() - stop following the stack @name. Its last findings are kept for watches that begin later.
  * With NULL, for the end of the leadership, all stacks and findings are forgotten. */
 void stack_judge_forget(struct stack_judge *j, const char *name);

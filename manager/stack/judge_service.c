@@ -28,6 +28,11 @@
 /* By then each proxy has reported a failure of its first probe (agent/https/proxy/probe.c), also a timeout. */
 #define PROBED_NS (5 * SW_NS_PER_S)
 
+/* A start that is slow without writing gets this long beyond its health check. A task without data gets about that through its restarts. */
+#define UNHEALTHY_NS (30 * SW_NS_PER_S)
+
+#define WRITES(x) SWARM__V1__TASK_STATUS__WRITES__##x
+
 struct examination {
     const struct judge_context *c;
     const struct view_service *s;
@@ -95,8 +100,21 @@ static enum stack_finding fail_by_user(struct examination *e, const Swarm__V1__S
     return fail_as(e, FAILURE_EXTERNAL);
 }
 
-/* Return: STACK_READY if the service still has what the stack has given it. The fingerprint alone cannot tell,
- * because it ignores restarts and the content of secrets. */
+/* @m is the member of the modified @s, or NULL. */
+static bool is_only_scaled(const struct view *v, const Swarm__V1__Service *s,
+                           const Swarm__V1__StackMember *m)
+{
+    const Swarm__V1__StackService *item = m != NULL ? stack_service(v, m->item) : NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = pb_clone(s->spec);
+
+    if (item == NULL || !mode_is_replicated(spec) || !mode_is_replicated(item->spec))
+        return false;
+    spec->replicated->replicas = item->spec->replicated->replicas;
+    return stack_fingerprint(spec, item->keeps_replicas) == m->fingerprint;
+}
+
+/* Return: STACK_READY unless the change of the revision has been taken back. After any other change by hand, the service is judged as it is.
+ * The fingerprint alone cannot tell, because it ignores restarts and the content of secrets. */
 static enum stack_finding judge_change(struct examination *e)
 {
     static const Swarm__V1__SpecChange unknown = SWARM__V1__SPEC_CHANGE__INIT;
@@ -110,7 +128,12 @@ static enum stack_finding judge_change(struct examination *e)
     if (e->f->is_changed && last->action == SPEC_ACTION(AUTOMATIC_ROLLBACK) &&
         last->time_ns >= m->changed_ns)
         return fail_by_rollback(e, last);
-    return stack_service_is_modified(e->c->source->view, s) ? fail_by_user(e, last) : STACK_READY;
+    if (!stack_service_is_modified(e->c->source->view, s) ||
+        is_only_scaled(e->c->source->view, s, m))
+        return STACK_READY;
+    e->f->kind = FAILURE_EXTERNAL; /* a withdrawal would undo that change */
+    return e->f->is_own && last->action == SPEC_ACTION(ROLLBACK) ? fail_by_user(e, last)
+                                                                 : STACK_READY;
 }
 
 /* The same for a service that a client has named. The autoscaler adds no entry to the history. */
@@ -254,6 +277,23 @@ static enum stack_finding judge_answers(struct examination *e)
     return r.finding == STACK_FAILED ? fail_after(e, 0) : STACK_PENDING;
 }
 
+/* Its node does not end a task with data whose health check has never passed, because it may be converting that. */
+static bool is_unhealthy_and_idle(struct examination *e)
+{
+    const struct view_task *t = view_task(e->c->source->view, e->v->waiting);
+    const Swarm__V1__TaskStatus__Writes writes =
+        t != NULL && t->t->status != NULL ? t->t->status->writes : WRITES(UNKNOWN);
+
+    if (writes == WRITES(ONGOING))
+        sw_buf_puts(&e->text, "; it is writing to its data");
+    if (!e->c->may_withdraw || !e->f->is_own ||
+        (writes != WRITES(NOTHING) && writes != WRITES(SOME)) ||
+        status_reason(t->t) != SW_REASON_NOT_HEALTHY_YET)
+        return false;
+    again_in(e, DATA_AGAIN_NS);
+    return !e->f->has_starting_dependency;
+}
+
 static enum stack_finding judge_tasks(struct examination *e)
 {
     const struct unconfirmed *unconfirmed = problem_monitor_unconfirmed(e->c->source->problems);
@@ -289,7 +329,10 @@ static enum stack_finding judge_tasks(struct examination *e)
             again_in(e, v->monitor_left_ns);
         if (unconfirmed != NULL && unconfirmed->is_active)
             again_in(e, NODES_AGAIN_NS);
-        return STACK_PENDING;
+        if (!is_unhealthy_and_idle(e))
+            return STACK_PENDING;
+        e->f->task = v->waiting;
+        return fail_after(e, UNHEALTHY_NS);
     }
     if (v->state == SW_VERDICT_CRASH_LOOP)
         return judge_crash_loop(e);
@@ -356,14 +399,19 @@ bool judge_service(const struct judge_context *c, const struct view_service *s,
         f->up_ms = 0;
     else if (f->up_ms == 0)
         f->up_ms = c->now_ms;
-    f->kind = f->is_changed ? FAILURE_CHANGED : FAILURE_UNCHANGED;
+    f->kind = (f->version != 0 ? f->is_changed : f->is_own) ? FAILURE_CHANGED : FAILURE_UNCHANGED;
+    f->awaits_dependency =
+        view_task(c->source->view, v->waiting) != NULL &&
+        sw_reason_is_dependency(status_reason(view_task(c->source->view, v->waiting)->t));
     f->task = v->failed != 0 ? v->failed : v->cause;
     f->has_routes = s != NULL && route_labels_exist(s->s->spec);
     if (f->has_routes && f->is_changed && f->ready_ms == 0)
         note_proxies(&e);
     if (s == NULL)
         sw_buf_puts(&e.text, SW_WAIT_REMOVED_TEXT);
-    f->state = s != NULL ? judge_existing(&e) : fail_as(&e, FAILURE_EXTERNAL);
+    f->state = s != NULL   ? judge_existing(&e)
+               : f->is_own ? fail_as(&e, FAILURE_EXTERNAL)
+                           : STACK_READY;
     if (f->state == STACK_READY && v->service.awaits_promotion && !v->service.is_idle)
         f->state = STACK_PAUSED;
     if (!e.is_failing)

@@ -11,7 +11,6 @@
 #include <assert.h>
 
 #include "common/base/macro.h"
-#include "manager/stack/converter.h"
 #include "manager/stack/route_check.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
@@ -20,85 +19,6 @@
 
 /* ---- one stack ------------------------------------------------------------------------------- */
 
-/* A change of a service, such as its promotion, is progress too, and an update may pause between its tasks. */
-static int64_t deadline_ns(const struct stack_loop *l, const struct stack_step *x,
-                           int64_t progress_ns)
-{
-    const Swarm__V1__StackAttempt *a = x->stack->attempt;
-    const Swarm__V1__StackManifest *m = stack_manifest(x->view, x->stack, x->stack->target);
-    /* A new leader has not seen the progress before its time. */
-    int64_t since_ns = SW_MAX(SW_MAX((int64_t)a->began_ns, l->started_ns), progress_ns);
-    int64_t pause_ns = 0;
-
-    if (x->now_ns < since_ns + a->patience_ns)
-        return since_ns + a->patience_ns;
-    for (size_t i = 0; i < m->n_services; i++) {
-        const Swarm__V1__StackService *item = stack_service(x->view, m->services[i]);
-        const struct view_service *s =
-            item != NULL ? view_service_by_name(x->view, item->spec->annotations->name) : NULL;
-        const Swarm__V1__UpdateConfig *u = s != NULL ? s->s->spec->update : NULL;
-
-        if (s != NULL && s->s->update_status != NULL)
-            since_ns = SW_MAX(since_ns, (int64_t)s->s->meta->updated_ns);
-        if (s != NULL)
-            since_ns = SW_MAX(since_ns, stack_replicate_progress_ns(x->view, s, x->now_ns));
-        if (u != NULL)
-            pause_ns = SW_MAX(
-                pause_ns,
-                SW_MIN(u->delay_ns, INT64_MAX / 8) +
-                    (u->monitor_ns != NULL ? SW_MIN(u->monitor_ns->value, INT64_MAX / 8) : 0));
-    }
-    return since_ns + a->patience_ns + pause_ns;
-}
-
-static void accept_target(struct stack_step *x)
-{
-    Swarm__V1__Stack *s = x->stack;
-    Swarm__V1__StackRevision *revision = stack_revision(s, s->target);
-
-    if (revision != NULL) {
-        revision->result = STACK_RESULT(WORKED);
-        pb_set_string(&revision->failure, "");
-    }
-    s->good = s->target;
-    s->good_pass = s->pass;
-    stack_pin_images(x->view, s);
-}
-
-/* @f is about the target revision. @is_overdue: as in struct stack_observations. */
-static void decide(struct stack_step *x, const struct stack_findings *f, bool is_overdue)
-{
-    Swarm__V1__StackAttempt *a = x->stack->attempt;
-    struct stack_observations o = { .finding = f->finding,
-                                    .is_overdue = is_overdue,
-                                    .route = f->route,
-                                    .has_failed = a->phase == STACK_PHASE(FAILED),
-                                    .may_withdraw = a->is_project && !a->is_withdrawn };
-    struct stack_verdict verdict;
-
-    if (stack_verdict_considers_return(&o))
-        stack_observe_return(x, f, &o);
-    verdict = stack_verdict(&o);
-    if (verdict.decision == STACK_ACCEPT || verdict.decision == STACK_PAUSE) {
-        Swarm__V1__StackFailure **failure = a->is_withdrawn ? &a->withdrawal_failure : &a->failure;
-
-        pb_free(sw_steal(*failure));
-        a->phase =
-            verdict.decision == STACK_ACCEPT ? STACK_PHASE(REMOVING) : STACK_PHASE(VERIFYING);
-        if (verdict.decision == STACK_ACCEPT)
-            accept_target(x);
-    } else if (verdict.decision != STACK_WAIT) {
-        SW_CLEANUP(sw_free_ptr) char *text = nullptr;
-        struct stack_findings why = *f;
-        char duration[SW_DURATION_MAX];
-
-        sw_duration_format(a->patience_ns, duration);
-        if (f->finding == STACK_PENDING)
-            why.text = text = sw_asprintf("no progress for %s: %s", duration, f->text);
-        stack_fail(x, &why, &verdict);
-    }
-}
-
 /* A transaction cannot lose changes, so after an error the next step records it. */
 static void apply(struct stack_loop *l, struct stack_step *x, uint64_t key)
 {
@@ -106,10 +26,10 @@ static void apply(struct stack_loop *l, struct stack_step *x, uint64_t key)
     struct sw_err err;
 
     if (l->refused.key == key && l->refused.pass == x->stack->pass) {
-        decide(x,
-               &(struct stack_findings){
-                   .finding = STACK_FAILED, .service = "", .text = l->refused.err.msg },
-               true);
+        stack_decide(x,
+                     &(struct stack_findings){
+                         .finding = STACK_FAILED, .service = "", .text = l->refused.err.msg },
+                     true);
     } else if (!route_check_before(x) && stack_apply(x, &service, &err) < 0) {
         l->is_discarded = true;
         l->refused.key = key;
@@ -133,10 +53,16 @@ static int64_t verify(struct stack_loop *l, struct stack_step *x)
     if (was_paused && f.finding == STACK_PENDING) /* the wait for a promotion does not count */
         a->began_ns = (uint64_t)x->now_ns;
     route_check_continue(x, f.is_up);
-    until_ns = deadline_ns(l, x, f.progress_ns);
+    /* A new leader has not seen the progress before its time. */
+    until_ns = stack_deadline_ns(x, SW_MAX(l->started_ns, f.progress_ns));
+    if (x->now_ns >= until_ns && a->phase == STACK_PHASE(VERIFYING) && f.finding == STACK_PENDING &&
+        stack_uses_granted_time(x)) {
+        stack_judge_note_progress(l->judge, x->name, x->now_ns);
+        until_ns = x->now_ns + a->patience_ns;
+    }
     /* While the judge has work left, it may still find progress. */
-    decide(x, &f, x->now_ns >= until_ns && (f.again_ms != 0 || f.finding != STACK_PENDING));
-    /* A service can stay stopped for long, and one that has left the file must not stay public meanwhile. */
+    stack_decide(x, &f, x->now_ns >= until_ns && (f.again_ms != 0 || f.finding != STACK_PENDING));
+    /* A service can stay stopped or sick for long, and one that has left the file must not stay public meanwhile. */
     if (f.removal_is_due && !stack_remove_others(x)) {
         l->is_removing = true;
         return STOPPING_MS;

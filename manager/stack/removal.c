@@ -8,6 +8,7 @@
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
+#include "manager/view/stack/migration.h"
 #include "manager/view/stack/port_handover.h"
 #include "manager/volume/place/handover.h"
 #include "manager/volume/rename.h"
@@ -68,19 +69,12 @@ bool stack_will_remove(const struct view *v, const Swarm__V1__Stack *stack,
     return s->meta->key < stack->first_new_key || stack_member(v, s) != NULL;
 }
 
-static bool is_step(const struct view *v, const Swarm__V1__Service *s)
-{
-    const Swarm__V1__StackService *item = stack_member_item(v, s);
-
-    return item != NULL && item->is_step;
-}
-
 /* Ending a migration could damage the data. Only the removal of the whole stack does. */
 static bool is_running_step(const struct stack_step *x, uint64_t key)
 {
     const struct view_service *s = view_service(x->view, key);
 
-    return x->stack->attempt->kind != STACK_KIND(REMOVAL) && is_step(x->view, s->s) &&
+    return x->stack->attempt->kind != STACK_KIND(REMOVAL) && stack_is_step(x->view, s->s) &&
            stack_service_has_started(s);
 }
 
@@ -228,7 +222,8 @@ bool stack_make_room(struct stack_step *x)
             pass_folders(&folders, m, &others, s);
             hand_over_ports(x, m, s);
             remove_service(x, old);
-        } else if (restores && is_step(x->view, old) && old->skipped_version != old->spec_version) {
+        } else if (restores && stack_is_step(x->view, old) &&
+                   old->skipped_version != old->spec_version) {
             txn_edit_service(x->txn, s)->skipped_version = old->spec_version;
         } else {
             continue;

@@ -53,24 +53,20 @@ bool stack_will_remove(const struct view *v, const Swarm__V1__Stack *stack,
  * Return: true if none is left. */
 bool stack_remove_others(struct stack_step *x);
 
-/* ---- failure.c ------------------------------------------------------------------------------- */
+/* ---- decide.c -------------------------------------------------------------------------------- */
 
-/** stack_observe_return() - add to @o what speaks against a return to the last good revision after the failure @f. */
-void stack_observe_return(const struct stack_step *x, const struct stack_findings *f,
-                          struct stack_observations *o);
-/** stack_fail() - end the pass because of @f: begin a withdrawal, or else FAILED, as @verdict says. */
-void stack_fail(struct stack_step *x, const struct stack_findings *f,
-                const struct stack_verdict *verdict);
+/** stack_decide() - carry out the verdict on the target revision. @is_overdue: as in struct stack_observations. */
+void stack_decide(struct stack_step *x, const struct stack_findings *f, bool is_overdue);
 /** stack_service_has_started() - true if a task of @s has started and not ended. */
 bool stack_service_has_started(const struct view_service *s);
 
-/* ---- withdrawal.c ---------------------------------------------------------------------------- */
+/* ---- deadline.c ------------------------------------------------------------------------------ */
 
-/** stack_withdrawal_check() - apply the checks of data to the last good revision. Data that only the failed request has
- * had does not count. Return: the name of a service that they refuse, borrowed from the view; or NULL. */
-const char *stack_withdrawal_check(const struct stack_step *x);
-/** stack_withdrawal_note_data() - set StackAttempt.left_data, before the withdrawal changes any service. */
-void stack_withdrawal_note_data(const struct stack_step *x);
+/** stack_deadline_ns() - when the pass is overdue, if its tasks have last made progress at @progress_ns. */
+int64_t stack_deadline_ns(const struct stack_step *x, int64_t progress_ns);
+/** stack_uses_granted_time() - true while a task of the stack takes time that its file grants it, as in its grace period.
+ * It reads all tasks of the cluster. */
+bool stack_uses_granted_time(const struct stack_step *x);
 
 /* ---- completion.c ---------------------------------------------------------------------------- */
 
@@ -86,6 +82,25 @@ void stack_note_completed_steps(const struct view *v, const Swarm__V1__StackMani
                                 const Swarm__V1__StackManifest *to, Swarm__V1__StackAttempt *a);
 /** stack_service_works() - true if all replicas of @s have its specification, and have completed or, unless @is_step, run. */
 bool stack_service_works(const struct view_service *s, bool is_step);
+/** stack_service_serves() - likewise for one replica. */
+bool stack_service_serves(const struct view_service *s, bool is_step);
+
+/* ---- revision.c ------------------------------------------------------------------------------ */
+
+/** stack_add_revision() - append a revision to the record @s. Return: borrowed from @s. */
+Swarm__V1__StackRevision *stack_add_revision(Swarm__V1__Stack *s, uint64_t manifest,
+                                             uint64_t fingerprint, int64_t now_ns);
+/** stack_take_completed() - add the completed services of @from, which may be NULL, to @to. */
+void stack_take_completed(Swarm__V1__StackRevision *to, const Swarm__V1__StackRevision *from);
+/** stack_note_previous() - set base_pass, previous and sick of @next, the attempt that is about to replace that of the record @s of
+ * the stack @name. @running: the number of the revision that its services have. */
+void stack_note_previous(const struct view *v, const char *name, const Swarm__V1__Stack *s,
+                         uint64_t running, Swarm__V1__StackAttempt *next);
+/** stack_return_target() - the number of the revision that was serving before the last request, if the service @failed worked in it.
+ * Otherwise that of the last good one, or 0. */
+uint64_t stack_return_target(const Swarm__V1__Stack *s, const char *failed);
+/** stack_drop_old_revisions() - remove those from the record @s that are neither recent nor needed. */
+void stack_drop_old_revisions(Swarm__V1__Stack *s);
 
 /* ---- collect.c ------------------------------------------------------------------------------- */
 

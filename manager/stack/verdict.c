@@ -19,17 +19,23 @@ static bool fails(const struct stack_observations *o)
 
 bool stack_verdict_considers_return(const struct stack_observations *o)
 {
-    return fails(o) && o->may_withdraw;
+    return fails(o) && o->may_withdraw && !o->changes_work;
 }
 
 struct stack_verdict stack_verdict(const struct stack_observations *o)
 {
-    if (o->finding == STACK_READY)
-        return decide(STACK_ACCEPT);
+    if (o->finding == STACK_READY ||
+        (o->changes_work && o->is_withdrawal && (fails(o) || o->has_failed)))
+        return (struct stack_verdict){ .decision = STACK_ACCEPT, .has_worked = true };
     if (o->finding == STACK_PAUSED)
         return decide(STACK_PAUSE);
     if (!fails(o))
-        return decide(STACK_WAIT);
+        return (struct stack_verdict){ .decision = STACK_WAIT,
+                                       .has_worked = o->has_failed && o->changes_work };
+    if (o->changes_work)
+        return (struct stack_verdict){ .decision = STACK_FAIL,
+                                       .hold = STACK_HOLD(NOT_CAUSED),
+                                       .has_worked = true };
     if (!o->may_withdraw)
         return stay(STACK_HOLD(NONE), nullptr);
     if (o->nothing_worked)
@@ -44,6 +50,8 @@ struct stack_verdict stack_verdict(const struct stack_observations *o)
     /* The end of a migration decides what the message must say, and ending it could damage the data. */
     if (o->migrating != nullptr)
         return o->is_overdue ? stay(STACK_HOLD(DATA), o->migrating) : decide(STACK_WAIT);
+    if (o->writing != nullptr)
+        return o->is_overdue ? stay(STACK_HOLD(DATA), o->writing) : decide(STACK_WAIT);
     if (o->converting != nullptr)
         return stay(STACK_HOLD(DATA), o->converting);
     if (o->refused != nullptr)

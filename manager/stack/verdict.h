@@ -11,18 +11,22 @@
 struct stack_observations {       /* names are those of services, borrowed; NULL if there is none */
     enum stack_finding finding;   /* on all services together */
     bool is_overdue;              /* nothing has made progress for StackAttempt.patience_ns */
-    enum stack_route_fault route; /* if the answer of a route is the reason for it */
+    bool changes_work;            /* those that the revision has changed do */
+    bool is_withdrawal;           /* the pass */
     bool has_failed;              /* the pass has ended so before */
+    enum stack_route_fault route; /* if the answer of a route is the reason */
     bool may_withdraw; /* the request asks for that, and the pass is not the withdrawal itself */
 
     /* These cost more. They count, and are observed, only if stack_verdict_considers_return(). */
-    bool nothing_worked;    /* no revision has */
-    bool is_restored;       /* the cluster's state, during the pass */
-    bool is_not_caused;     /* by this revision */
-    const char *stated_by;  /* it has failed, and its failure action is "pause" or "continue" */
-    const char *migrating;  /* a step that runs */
-    const char *converting; /* it may have converted its data */
-    const char *refused;    /* the checks of data refuse its return */
+    bool nothing_worked;   /* there is no revision to return to */
+    bool is_restored;      /* the cluster's state, during the pass */
+    bool is_not_caused;    /* by this revision */
+    const char *stated_by; /* it has failed, and its failure action is "pause" or "continue" */
+    const char *migrating; /* a step that runs */
+    const char *writing;   /* a task that would be replaced is still starting, and keeps writing */
+    const char
+        *converting; /* it may have converted its data, and cannot stay while the others return */
+    const char *refused; /* the checks of data refuse its return */
 };
 
 enum stack_decision {
@@ -36,6 +40,7 @@ enum stack_decision {
 struct stack_verdict {
     enum stack_decision decision;
     Swarm__V1__StackFailure__Hold hold; /* for STACK_FAIL: why it is not withdrawn */
+    bool has_worked;                    /* the revision becomes the good one */
     const char *held_by;                /* a name of the observations, or NULL */
 };
 

@@ -34,6 +34,8 @@ struct stack_put {
     const Swarm__V1__Service
         *service; /* as it will be; borrowed from the transaction or the view */
     bool is_changed, replaces_tasks;
+    bool
+        only_restarts; /* its tasks had this specification, and those that have ended or failed are started again */
 };
 
 struct stack_writes {

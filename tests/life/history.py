@@ -131,6 +131,8 @@ class User:
         for _ in range(REFUSALS_MAX):
             status, output = self.run(command)
             found = refusals.read(output)
+            if "was withdrawn" in output:  # the user corrects it, and takes no service back
+                output = re.sub(r".*(was not taken back|--downgrade).*", "", output)
             downgrade = re.findall(r"run: (swarm rollback .*--downgrade.*)", output)
             if status == 0 or "was not taken back" in output:
                 promises.note_command(stack, command, output)
@@ -257,14 +259,15 @@ class User:
             self.deploy(self.production)
 
     def deploy_broken_release(self) -> None:
-        """It is withdrawn, or it stays until the user deploys a correction."""
+        """It is withdrawn, or it or one of its services stays until the user deploys a correction."""
         stack = self.production
         self.make_edit()
         correction = self.head
         self.commit("add_broken_service", edits.add_broken_service(self.head, self.c))
         is_accepted = self.submit(stack, self.head, self.deploy_command(stack))
         self.commit("the correction", correction)
-        if is_accepted and self.cluster.get(f"/stacks/{stack.name}")["State"] != "withdrawn":
+        record = self.cluster.get(f"/stacks/{stack.name}") if is_accepted else {}
+        if is_accepted and (record["State"] != "withdrawn" or "Held" in record["Failure"]):
             self.deploy(stack)
         elif is_accepted:
             self.check_all()

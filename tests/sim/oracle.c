@@ -11,6 +11,7 @@
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/spec_compare.h"
+#include "manager/view/stack/state.h"
 #include "manager/view/update/attempt.h"
 #include "manager/volume/local_volume.h"
 #include "proto/pb.h"
@@ -538,6 +539,9 @@ static void check_completed(struct oracle *o, const Swarm__V1__Service *before,
     }
     if (s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED ||
         (c != NULL && c->failure_action == SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__CONTINUE))
+        return;
+    /* The verdict on its stack counts the failures instead. */
+    if ((c == NULL || *c->failure_action_sent == '\0') && stack_awaits_verdict(o->w->m.view, s))
         return;
     for (size_t i = 0; i < o->n_made; i++) {
         const struct made *m = &o->made[i];

@@ -54,7 +54,8 @@ static json_t *row_of(const json_t *stack, const json_t *revision, bool full)
     js_set_str(row, "Origin", js_str(revision, "Origin"));
     if (js_int(revision, "Restores") != 0)
         js_set(row, "Origin",
-               json_sprintf("rollback to %lld", (long long)js_int(revision, "Restores")));
+               json_sprintf("%s to %lld", js_str(revision, "Origin"),
+                            (long long)js_int(revision, "Restores")));
     js_set_str(row, "Result", js_str(revision, "Result"));
     js_set_str(row, "Failure", js_str(revision, "Failure"));
     return row;

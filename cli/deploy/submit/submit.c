@@ -4,12 +4,15 @@
 #include <string.h>
 
 #include "cli/base/base64.h"
+#include "cli/client/poll.h"
+#include "cli/cmd/verdict/verdict.h"
 #include "cli/deploy/generated.h"
 #include "cli/deploy/submit/subpaths.h"
 #include "cli/deploy/watch/watch.h"
 #include "cli/render/escape.h"
 
-#define UPLOAD_ROUNDS 3 /* the leader may collect content before the request names it */
+#define MIGRATION_MS  1000 /* between two requests while one runs */
+#define UPLOAD_ROUNDS 3    /* the leader may collect content before the request names it */
 
 static char *url_of(const struct deploy_plan *p, const char *action)
 {
@@ -43,6 +46,60 @@ static int upload_missing(const struct deploy_plan *p, const struct request_body
     return 0;
 }
 
+struct sending {
+    struct cli *cli;
+    const char *url;
+    json_t *body;
+    json_t *answer;  /* the last one */
+    json_t *awaited; /* the names of the migrations that have been printed */
+};
+
+static int try_to_deploy(void *arg, struct sw_err *err)
+{
+    struct sending *s = arg;
+    const json_t *refusal;
+    size_t i;
+
+    json_decref(sw_steal(s->answer));
+    if (stack_send(s->cli, "POST", s->url, s->body, &s->answer, err) < 0)
+        return err->code;
+    if (subpaths_examine(s->cli, s->answer, s->body)) {
+        json_decref(sw_steal(s->answer));
+        if (stack_send(s->cli, "POST", s->url, s->body, &s->answer, err) < 0)
+            return err->code;
+    }
+    if (!js_bool(json_array_get(js_get(s->answer, "Refusals"), 0), "IsRunning"))
+        return 0;
+    json_array_foreach(js_get(s->answer, "Refusals"), i, refusal)
+    {
+        const char *name = js_str(refusal, "Name");
+
+        if (json_object_get(s->awaited, name) == NULL)
+            escape_print_line(stdout, "Waiting for the end of %s: %s", name,
+                              js_str(refusal, "Message"));
+        json_object_set_new(s->awaited, name, json_true());
+    }
+    (void)fflush(stdout);
+    return POLL_PENDING;
+}
+
+/* The leader accepts no deploy while a migration runs. After the timeout, @answer has that refusal. */
+static int send_after_migrations(const struct deploy_plan *p, const char *url, json_t *body,
+                                 json_t **answer, struct sw_err *err)
+{
+    json_auto_t *awaited = json_object();
+    struct sending s = { .cli = p->command->cli, .url = url, .body = body, .awaited = awaited };
+    const int r = poll_until(&(struct poll_options){ .check = try_to_deploy,
+                                                     .arg = &s,
+                                                     .interval_ms = MIGRATION_MS,
+                                                     .deadline_ns = poll_deadline(
+                                                         verdict_timeout_ns(p->command->args)) },
+                             err);
+
+    *answer = s.answer;
+    return r == SW_E_DEADLINE && s.answer != NULL ? 0 : r;
+}
+
 /* @plan: returned; it has no "Missing" unless it has "Refusals". */
 static int send_request(const struct deploy_request *r, const struct deploy_origin *origin,
                         json_t **plan, struct sw_err *err)
@@ -59,13 +116,8 @@ static int send_request(const struct deploy_request *r, const struct deploy_orig
     for (unsigned round = 0; round < UPLOAD_ROUNDS; round++) {
         json_auto_t *answer = NULL;
 
-        if (stack_send(p->command->cli, "POST", url, body.json, &answer, err) < 0)
+        if (send_after_migrations(p, url, body.json, &answer, err) < 0)
             return err->code;
-        if (subpaths_examine(p->command->cli, answer, body.json)) {
-            json_decref(sw_steal(answer));
-            if (stack_send(p->command->cli, "POST", url, body.json, &answer, err) < 0)
-                return err->code;
-        }
         if (js_len(answer, "Missing") == 0 || js_len(answer, "Refusals") > 0) {
             *plan = sw_steal(answer);
             return 0;

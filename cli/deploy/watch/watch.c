@@ -309,14 +309,52 @@ static void print_completed_steps(FILE *out, const json_t *steps)
                           js_text(json_array_get(steps, i)));
 }
 
-static void print_left_data(const json_t *failure)
+/* What a withdrawal has not taken back. */
+static void print_remains(const struct watching *w)
 {
-    const json_t *each;
+    SW_CLEANUP(sw_free_ptr) char *program = deploy_program(w->cli);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf options = SW_BUF_INIT;
+    const json_t *failure = js_get(w->last, "Failure"), *each;
     size_t i;
 
+    print_completed_steps(stderr, js_get(failure, "CompletedSteps"));
+    json_array_foreach(js_get(failure, "Writers"), i, each) escape_print_line(
+        stderr,
+        "What service %s has written to its data under the withdrawn revision was not undone.",
+        js_text(each));
     json_array_foreach(js_get(failure, "LeftData"), i, each) escape_print_line(
         stderr, "Only the withdrawn revision has used %s %s, which is kept with its data.",
         *js_text(each) == '/' ? "folder" : "volume", js_text(each));
+    json_array_foreach(js_get(failure, "Held"), i, each)
+    {
+        const char *image = js_str(each, "Image");
+
+        escape_print_line(stderr,
+                          "Service %s was not taken back: it has written data under the newer "
+                          "image %.*s, which may have converted it.",
+                          js_str(each, "Service"), (int)strcspn(image, "@"), image);
+        sw_buf_printf(&options, " --downgrade %s", js_str(each, "Service"));
+    }
+    if (options.len > 0)
+        escape_print_line(
+            stderr, "  If the older image can read that data, run: %s rollback --to %lld%s %s",
+            program, (long long)js_int(failure, "Restores"), sw_buf_str(&options), w->o->stack);
+}
+
+static void print_withdrawn(const struct watching *w)
+{
+    const long long failed = js_int(w->o->plan, "Revision"), now = js_int(w->last, "Revision");
+    const long long restored = js_int(w->last, "Failure.Restores");
+
+    if (restored != 0)
+        escape_print_line(stderr,
+                          "Revision %lld was withdrawn. Stack %s runs revision %lld, which is "
+                          "revision %lld with the exceptions below.",
+                          failed, w->o->stack, now, restored);
+    else
+        escape_print_line(stderr, "Revision %lld was withdrawn. Stack %s runs revision %lld again.",
+                          failed, w->o->stack, now);
+    print_remains(w);
 }
 
 /* Prints the services that have failed, and at a @timeout those that are pending. Return: their number. */
@@ -371,6 +409,13 @@ static void print_hold(const struct watching *w)
     const json_t *failure = js_get(w->last, "Failure");
     const long long revision = js_int(w->o->plan, "Revision");
 
+    if (js_bool(failure, "ChangesWork")) {
+        escape_print_line(
+            stderr,
+            "Stack %s runs revision %lld. What that has changed works, but service %s does not.",
+            w->o->stack, revision, js_str(failure, "Service"));
+        return;
+    }
     for (size_t i = 0; i < SW_ARRAY_LEN(holds); i++) {
         if (js_is(failure, "Hold", holds[i][0])) {
             escape_print_line(
@@ -397,8 +442,7 @@ static void print_failed(struct watching *w)
     } else {
         print_hold(w);
     }
-    print_completed_steps(stderr, js_get(failure, "CompletedSteps"));
-    print_left_data(failure);
+    print_remains(w);
     fputs("  To go on, wait until it works, or correct the cause and deploy again.\n", stderr);
     if (js_bool(failure, "RollbackHelps"))
         escape_print_line(stderr, "  To go back: %s rollback %s", program, w->o->stack);
@@ -426,11 +470,7 @@ static int conclude(struct watching *w)
 
     if (is_in(w, "withdrawn")) {
         explain_failure(w);
-        escape_print_line(stderr, "Revision %lld was withdrawn. Stack %s runs revision %lld again.",
-                          (long long)js_int(o->plan, "Revision"), o->stack,
-                          (long long)js_int(w->last, "Revision"));
-        print_completed_steps(stderr, js_get(w->last, "Failure.CompletedSteps"));
-        print_left_data(js_get(w->last, "Failure"));
+        print_withdrawn(w);
         return 1;
     }
     /* Without waiting, the result must not depend on how soon a task fails. */

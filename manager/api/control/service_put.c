@@ -196,6 +196,7 @@ static int update(struct control *c, struct txn *x, const struct view_service *s
     Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
     const struct rename_file file = { .dropped = p->dropped };
     const bool is_restart = complete_update(c->view, s, *next, p);
+    const bool is_repeated = pb_equal(s->s->spec, *next);
     Swarm__V1__Service *edit;
 
     p->service = s->s;
@@ -222,6 +223,7 @@ static int update(struct control *c, struct txn *x, const struct view_service *s
     if (is_restart)
         edit->restarts = s->s->restarts + 1;
     p->is_changed = edit->spec_version != s->s->spec_version;
+    p->only_restarts = is_restart || (is_repeated && !p->is_step && !mode_is_job(edit->spec));
     rename_continue(c->view, edit, s->s, file);
     if (p->skips)
         control_skip_run(edit, s->s);

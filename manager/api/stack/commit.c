@@ -16,45 +16,17 @@
 #define FOLDERS_MAX 8
 #define PATIENCE_NS (600 * SW_NS_PER_S) /* unless the request has one */
 
-static Swarm__V1__StackRevision *add_revision(Swarm__V1__Stack *s, uint64_t manifest,
-                                              uint64_t fingerprint)
-{
-    Swarm__V1__StackRevision *r = pb_new(&swarm__v1__stack_revision__descriptor);
-
-    r->number = s->n_revisions > 0 ? s->revisions[s->n_revisions - 1]->number + 1 : 1;
-    r->manifest = manifest;
-    r->fingerprint = fingerprint;
-    r->time_ns = (uint64_t)sw_now_ns();
-    pb_add(&s->n_revisions, &s->revisions, r);
-    return r;
-}
-
-static void drop_old_revisions(Swarm__V1__Stack *s)
-{
-    const Swarm__V1__StackRevision *target = stack_revision(s, s->target);
-    const uint64_t fingerprint = target != nullptr ? target->fingerprint : 0;
-    size_t n = 0;
-
-    for (size_t i = 0; i < s->n_revisions; i++) {
-        const uint64_t number = s->revisions[i]->number;
-
-        /* A rollback that leaves a service as it is names a command with the restored revision. */
-        if (i + STACK_REVISIONS_MAX >= s->n_revisions || number == s->good ||
-            (number == s->attempt->restores && s->revisions[i]->fingerprint != fingerprint))
-            s->revisions[n++] = s->revisions[i];
-        else
-            pb_free(s->revisions[i]);
-    }
-    s->n_revisions = n;
-}
-
-static bool found_services_work(const struct view *v, const struct stack_draft *found)
+/* As for any revision, only what it has changed counts. */
+static bool found_services_work(const struct view *v, const Swarm__V1__Stack *stack,
+                                const struct stack_draft *found)
 {
     for (size_t i = 0; i < found->services.n; i++) {
         const Swarm__V1__StackService *item = found->services.v[i]->service;
         const struct view_service *s = view_service_by_name(v, item->spec->annotations->name);
 
-        if (!stack_service_works(s, item->is_step))
+        if ((stack_service_is_modified(v, s->s) ||
+             stack_has_changed(stack, stack_member(v, s->s))) &&
+            !stack_service_serves(s, item->is_step))
             return false;
     }
     return true;
@@ -68,10 +40,11 @@ static void record_found(const struct stack_request *r, struct stack_writer *w, 
 
     if (!stack_draft_find(&found, w->view, r->name))
         return;
-    revision = add_revision(s, stack_write_draft(w, &found), stack_draft_fingerprint(&found));
+    revision = stack_add_revision(s, stack_write_draft(w, &found), stack_draft_fingerprint(&found),
+                                  sw_now_ns());
     revision->origin = STACK_ORIGIN(FOUND);
     revision->result =
-        found_services_work(w->view, &found) ? STACK_RESULT(WORKED) : STACK_RESULT(FAILED);
+        found_services_work(w->view, s, &found) ? STACK_RESULT(WORKED) : STACK_RESULT(FAILED);
     s->target = revision->number;
     if (revision->result != STACK_RESULT(WORKED))
         return;
@@ -86,15 +59,6 @@ static void advance_commit(Swarm__V1__StackRevision *revision, const char *commi
         pb_set_string(&revision->commit, commit);
 }
 
-/* @from may be NULL. */
-static void take_completed(Swarm__V1__StackRevision *to, const Swarm__V1__StackRevision *from)
-{
-    for (size_t i = 0; from != nullptr && i < from->n_completed; i++) {
-        if (!stack_has_completed(to, from->completed[i]))
-            pb_add(&to->n_completed, &to->completed, sw_strdup(from->completed[i]));
-    }
-}
-
 static void record_requested(struct stack_request *r, struct stack_writer *w, Swarm__V1__Stack *s,
                              uint64_t fingerprint)
 {
@@ -102,7 +66,7 @@ static void record_requested(struct stack_request *r, struct stack_writer *w, Sw
     Swarm__V1__StackRevision *revision = stack_revision(s, s->target);
 
     if (revision == NULL || revision->fingerprint != fingerprint) {
-        revision = add_revision(s, manifest, fingerprint);
+        revision = stack_add_revision(s, manifest, fingerprint, sw_now_ns());
         revision->origin = r->restores != 0 ? STACK_ORIGIN(ROLLBACK) : STACK_ORIGIN(DEPLOY);
         revision->restores = r->restores;
         pb_set_string(&revision->author, r->author);
@@ -113,7 +77,7 @@ static void record_requested(struct stack_request *r, struct stack_writer *w, Sw
         advance_commit(revision, sw_json_text(r->body, "Commit"));
     }
     if (r->restores != 0)
-        take_completed(revision, stack_revision(s, r->restores));
+        stack_take_completed(revision, stack_revision(s, r->restores));
     revision->manifest = manifest;
     if (revision->number != s->good) {
         revision->result = STACK_RESULT(PENDING);
@@ -186,6 +150,8 @@ int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err)
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__Stack *s = stored != NULL ? pb_clone(stored) : pb_new(&swarm__v1__stack__descriptor);
     Swarm__V1__StackRevision *unfinished = stack_revision(s, s->target);
+    Swarm__V1__StackAttempt *attempt;
+    uint64_t running = 0;
 
     if (repeats_last_request(r, stored, fingerprint)) {
         r->serial = s->serial;
@@ -201,12 +167,16 @@ int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err)
     } else {
         record_found(r, &w, s);
         stack_note_completed(v, r->name, s);
+        running = s->target;
         record_requested(r, &w, s, fingerprint);
     }
     if (w.is_cut)
         return STACK_COMMIT_ITEMS;
+    attempt = new_attempt(r, s);
+    if (r->kind != STACK_KIND(REMOVAL))
+        stack_note_previous(v, r->name, s, running, attempt);
     pb_free(s->attempt);
-    s->attempt = new_attempt(r, s);
+    s->attempt = attempt;
     if (r->kind == STACK_KIND(ROLLBACK))
         stack_note_completed_steps(v,
                                    stack_manifest(v, stored, stored != NULL ? stored->target : 0),
@@ -218,7 +188,7 @@ int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err)
     stack_copy_commit(r, s, x);
     stack_project_commit(v, r->name, s);
     stack_replicate_commit(r, s, x);
-    drop_old_revisions(s);
+    stack_drop_old_revisions(s);
     known_images_commit(r, s);
     s->pass++;
     s->first_new_key = txn_next_key(x);

@@ -65,6 +65,22 @@ static bool rollback_helps(const Swarm__V1__Stack *s)
            stack_previous(s) != NULL;
 }
 
+static void add_held(const Swarm__V1__Stack *s, json_t *failure)
+{
+    const Swarm__V1__StackRevision *r = stack_revision(s, s->target);
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < s->attempt->n_held; i++) {
+        json_t *held = json_object();
+
+        text_put(held, "Service", s->attempt->held[i]->service, STACK_TEXT_MAX);
+        text_put(held, "Image", s->attempt->held[i]->image, STACK_TEXT_MAX);
+        (void)json_array_append_new(list, held);
+    }
+    (void)json_object_set_new(failure, "Held", list);
+    state_put_int(failure, "Restores", r != nullptr ? (int64_t)r->restores : 0);
+}
+
 json_t *stack_describe_state(const struct api *a, const Swarm__V1__Resource *r)
 {
     const Swarm__V1__Stack *s = stack_of(a->view, r);
@@ -80,6 +96,13 @@ json_t *stack_describe_state(const struct api *a, const Swarm__V1__Resource *r)
     if (failure != nullptr && attempt->n_left_data > 0)
         (void)json_object_set_new(failure, "LeftData",
                                   codec_strings(attempt->n_left_data, attempt->left_data));
+    if (failure != nullptr && attempt->n_writers > 0)
+        (void)json_object_set_new(failure, "Writers",
+                                  codec_strings(attempt->n_writers, attempt->writers));
+    if (failure != nullptr && attempt->n_held > 0)
+        add_held(s, failure);
+    api_put_flag(failure, "ChangesWork",
+                 failure != nullptr && !attempt->is_withdrawn && s->good_pass == s->pass);
     if (attempt->n_completed_steps > 0)
         (void)json_object_set_new(
             failure != NULL ? failure : o, "CompletedSteps",
@@ -99,7 +122,7 @@ struct stack_list { /* it reads all services, and then the stacks */
 
 static json_t *revision_json(const Swarm__V1__StackRevision *r)
 {
-    static const char *const origins[] = { "deploy", "rollback", "found" };
+    static const char *const origins[] = { "deploy", "rollback", "found", "withdrawal" };
     static const char *const results[] = { "pending", "worked", "failed", "withdrawn",
                                            "superseded" };
     json_t *o = json_pack("{s:I,s:s*,s:s*}", "Number", (json_int_t)r->number, "Origin",

@@ -76,6 +76,11 @@ enum { STACK_COMMIT_ITEMS = 1 };
  * Return: 0; STACK_COMMIT_ITEMS if @x has only items, and the call must be repeated after their commit; SW_E_CONFLICT. */
 [[nodiscard]] int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err);
 
+/* ---- migration.c ----------------------------------------------------------------------------- */
+
+/** stack_check_migrations() - unless the checked deploy @r has other refusals, add one with "IsRunning" for each migration that it must wait for. */
+void stack_check_migrations(struct stack_request *r);
+
 /* ---- rollback.c ------------------------------------------------------------------------------ */
 
 /** stack_rollback_read() - load the revision of a rollback into r->draft. The services of r->held stay as they are.

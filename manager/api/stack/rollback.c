@@ -5,12 +5,10 @@
 
 #include "common/json/codec.h"
 #include "common/json/member.h"
-#include "common/rules/service/depends_on.h"
 #include "manager/api/stack/request.h"
 #include "manager/stack/downgrade.h"
 #include "manager/stack/steps.h"
 #include "manager/view/revision.h"
-#include "manager/view/service_labels.h"
 #include "manager/volume/shared_mount.h"
 #include "proto/pb.h"
 
@@ -88,41 +86,6 @@ static int check_downgrades(const struct stack_request *r, struct sw_err *err)
     return 0;
 }
 
-/* Its tasks could not start again without them. */
-static void keep_dependencies(struct stack_request *r, const Swarm__V1__ServiceSpec *spec)
-{
-    const struct sw_labels labels = service_labels(spec);
-    struct sw_dependencies all;
-    struct sw_label_err ignored;
-
-    (void)sw_dependencies_parse(&labels, &all, &ignored);
-    for (size_t i = 0; i < all.n; i++) {
-        const struct view_service *s = view_service_by_name(r->a->view, all.v[i].service);
-        struct stack_items *kept = &r->draft.kept;
-
-        if (s == nullptr || !stack_owns(r->name, s->s->spec->annotations) ||
-            sw_strmap_get(&r->names[VIEW_SERVICE], s->s->spec->annotations->name) != nullptr)
-            continue;
-        stack_draft_keep(&r->draft, r->a->view, s);
-        stack_draft_keep_objects(&r->draft, r->a->view, s);
-        sw_strmap_set(&r->names[VIEW_SERVICE],
-                      kept->v[kept->n - 1]->service->spec->annotations->name, r);
-    }
-}
-
-static void hold(struct stack_request *r, Swarm__V1__StackItem *item, const struct view_service *s,
-                 const char *image)
-{
-    const char *name = s->s->spec->annotations->name;
-
-    (void)sw_strmap_del(&r->names[VIEW_SERVICE], name); /* its key is freed */
-    pb_free(item->service);
-    item->service = stack_draft_describe(r->a->view, s);
-    sw_strmap_set(&r->names[VIEW_SERVICE], item->service->spec->annotations->name, r);
-    stack_draft_keep_objects(&r->draft, r->a->view, s);
-    (void)json_object_set_new(r->held, name, json_string(image));
-}
-
 /* A service that is created has no specification to keep. It may have been removed, or renamed since. */
 static void check_creation(struct stack_request *r, const struct stack_return *to,
                            Swarm__V1__ServiceSpec *spec)
@@ -158,18 +121,14 @@ static void hold_newer_images(struct stack_request *r, const Swarm__V1__Stack *s
         if (is_skipped(r, item->service) ||
             lists(json_object_get(r->body, "Downgrade"), spec->annotations->name))
             continue;
-        if (s == nullptr)
+        if (s == nullptr) {
             check_creation(r, &to, spec);
-        else if (stack_owns(r->name, s->s->spec->annotations) &&
-                 (image = stack_find_newer_writer(&to, spec->annotations->name, spec)) != nullptr)
-            hold(r, item, s, image);
-    }
-    /* The list grows by the dependencies, which may have their own. */
-    for (size_t i = 0; i < d->services.n + d->kept.n; i++) {
-        const Swarm__V1__ServiceSpec *spec = stack_draft_service_at(d, i)->service->spec;
-
-        if (i >= n || json_object_get(r->held, spec->annotations->name) != nullptr)
-            keep_dependencies(r, spec);
+        } else if (stack_owns(r->name, s->s->spec->annotations) &&
+                   (image = stack_find_newer_writer(&to, spec->annotations->name, spec)) !=
+                       nullptr) {
+            (void)json_object_set_new(r->held, spec->annotations->name, json_string(image));
+            stack_draft_hold(d, to.view, item, &r->names[VIEW_SERVICE]);
+        }
     }
 }
 

@@ -19,6 +19,7 @@
 #include "manager/view/job/one_off.h"
 #include "manager/view/predicates.h"
 #include "manager/view/stack/compose.h"
+#include "manager/view/stack/migration.h"
 #include "manager/view/stack/stack.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/last_backup.h"
@@ -408,8 +409,8 @@ static void check_service(const struct check *c)
     }
     if (n_live == 0) /* it needs its data when it runs again */
         (void)check_data(c, mode_is_replicated(spec) ? 1 : 0, NULL);
-    if (n_live == 0 || mode_is_job(spec) || is_spread || !fails_over ||
-        view_count(c->a->view, VIEW_NODE) == 1)
+    if (n_live == 0 || mode_is_job(spec) || stack_runs_to_completion(c->a->view, c->service) ||
+        is_spread || !fails_over || view_count(c->a->view, VIEW_NODE) == 1)
         return;
     if (first != NULL)
         check_only_node(c, first, n_assigned);

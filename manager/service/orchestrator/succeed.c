@@ -19,6 +19,8 @@
 #include "manager/view/service_labels.h"
 #include "manager/view/slot_mount.h"
 #include "manager/view/stack/compose.h"
+#include "manager/view/stack/migration.h"
+#include "manager/view/stack/stack.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/replicated/tasks.h"
 
@@ -88,8 +90,22 @@ bool succeed_starts_first(const struct svc *s, const struct entry *old)
            !sw_setting_value(SW_LABEL_DEFAULT_ORDER, sw_label_get(&labels, SW_LABEL_DEFAULT_ORDER));
 }
 
+/* The leader accepts no deploy while a step runs, but one may start before the next deploy's task is prepared. */
+static bool is_running_step(const struct slot_eval *v, const struct entry *old)
+{
+    const Swarm__V1__StackMember *m = !old->clean && stack_task_is_under_way(old->vt)
+                                          ? stack_member(v->x->view, v->msg)
+                                          : nullptr;
+
+    return m != nullptr && m->spec_version == v->msg->spec_version &&
+           stack_is_step(v->x->view, v->msg);
+}
+
 bool succeed_may_stop(const struct slot_eval *v, const struct entry *old, const struct entry *next)
 {
+    if (!old->leaves && status_state(next->t) < SWARM__V1__TASK_STATE__TASK_STARTING &&
+        is_running_step(v, old))
+        return false;
     if (!is_placed(old->t))
         return true;
     if (status_current_state(next->t) == SWARM__V1__TASK_STATE__TASK_RUNNING)

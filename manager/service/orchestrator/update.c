@@ -42,6 +42,7 @@
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
 #include "manager/view/stack/compose.h"
+#include "manager/view/stack/state.h"
 #include "manager/view/update/attempt.h"
 #include "proto/pb.h"
 
@@ -157,13 +158,12 @@ uint64_t update_restart_version(struct slot_eval *v, const struct entry *newest)
 static bool ended_early(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Task *t,
                         int64_t monitor_ns)
 {
-
     if (!task_ended_by_itself(t))
         return false; /* running, or stopped because it was told to */
     if (t->status->interrupted && t->desired == SWARM__V1__TASK_STATE__TASK_REMOVE)
         return false; /* see dependency_keep_version() */
-    if (status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE &&
-        compose_ends_on_success(spec, spec->task) && !compose_is_server(spec, t))
+    if (status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE && compose_applies(spec) &&
+        compose_may_complete(spec) && !compose_must_keep_running(spec, t))
         return false;
     return t->status->running_ns == 0 ||
            t->status->applied_ns <= t->status->running_ns + (uint64_t)monitor_ns;
@@ -264,6 +264,18 @@ static bool was_removed_without_outcome(const struct slot *slot, const Swarm__V1
            slot->failures == 0 && (last->status == NULL || last->status->running_ns == 0);
 }
 
+/* True if the early end of @e is left to the verdict on its stack, which counts failures as in a first deploy. A program that cannot be
+ * started gets no further try, and a failure action that the file states applies at once. */
+static bool gets_another_try(const struct slot_eval *v, const struct entry *e)
+{
+    const char *action = update_config(v->svc)->failure_action_sent;
+
+    return (action == NULL || *action == '\0') && update_is_active(v->svc) &&
+           status_state(e->t) != SWARM__V1__TASK_STATE__TASK_REJECTED &&
+           status_reason(e->t) != SW_REASON_NOT_RUNNABLE &&
+           stack_awaits_verdict(v->x->view, v->msg) && restart_is_allowed(v, e);
+}
+
 void update_measure(struct slot_eval *v)
 {
     const Swarm__V1__UpdateConfig *c = update_config(v->svc);
@@ -271,6 +283,7 @@ void update_measure(struct slot_eval *v)
     struct slot *slot = v->slot;
     const Swarm__V1__Task *last = NULL;
     bool replaceable = false; /* a task that this step creates continues the update */
+    bool tries_again = false; /* then its restarts count like the tasks of the update */
 
     slot->unplaced = is_unplaced(v);
     slot->current = is_current(v) && (!slot->unplaced || has_tried_current(v));
@@ -278,26 +291,36 @@ void update_measure(struct slot_eval *v)
     for (uint32_t i = 0; i < v->n; i++) {
         const Swarm__V1__Task *t = v->e[i].t;
 
-        if (!v->e[i].clean || !update_attempt_created(v->msg, t))
+        if (!v->e[i].clean || !(tries_again || update_attempt_created(v->msg, t)))
             continue;
         replaceable = !task_ended_by_itself(t) && update_waits_for(v, &v->e[i]);
         if (last == NULL || status_wanted(t) || !status_wanted(last))
             last = t; /* a replacement is dropped if the node of the first task returns */
         if (!ended_early(v->msg->spec, t, monitor))
             continue;
+        if (gets_another_try(v, &v->e[i])) {
+            tries_again = true;
+            continue;
+        }
         slot->failures++;
         v->svc->failed_task = SW_MAX(v->svc->failed_task, t->meta->key);
     }
     if (last == NULL || was_removed_without_outcome(slot, last))
         return;
     slot->touched = true;
-    slot->done_ns = v->created && replaceable ? 0 : done_at(v->x, last);
+    slot->done_ns = (v->created && replaceable) || (tries_again && slot->failures == 0 &&
+                                                    ended_early(v->msg->spec, last, monitor))
+                        ? 0
+                        : done_at(v->x, last);
     if (slot->done_ns == 0 && slot->unplaced)
         return;
     /* A restart that keeps the container's files is stop-first by definition, which needs no remark. */
     v->svc->in_place |= last->in_place && update_start_first(v->svc) &&
                         (last->replica == NULL || last->replica->first_task[0] == '\0');
-    slot->busy_until_ns = slot->done_ns != 0 ? step_later(slot->done_ns, c->delay_ns) : ORCH_BUSY;
+    /* After an early exit, no further replica is replaced until this one has lasted. */
+    slot->busy_until_ns = slot->done_ns != 0
+                              ? step_later(slot->done_ns, tries_again ? monitor : c->delay_ns)
+                              : ORCH_BUSY;
     v->svc->last_done_ns = SW_MAX(v->svc->last_done_ns, slot->done_ns);
     if (slot->busy_until_ns == ORCH_BUSY)
         sw_list_insert_after(&v->svc->busy, &slot->busy);

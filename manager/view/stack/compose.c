@@ -26,6 +26,23 @@ bool compose_ends_on_success(const Swarm__V1__ServiceSpec *spec, const Swarm__V1
     return task != NULL && task->restart == NULL && compose_applies(spec);
 }
 
+bool compose_may_complete(const Swarm__V1__ServiceSpec *spec)
+{
+    const Swarm__V1__RestartPolicy *restart = spec->task != NULL ? spec->task->restart : NULL;
+
+    return restart != NULL ? restart->condition != SWARM__V1__RESTART_POLICY__CONDITION__ANY
+                           : compose_ends_on_success(spec, spec->task);
+}
+
+bool compose_must_keep_running(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Task *t)
+{
+    if (mode_is_job(spec) || !compose_applies(spec) || !compose_may_complete(spec))
+        return false;
+    return spec->task->restart == NULL
+               ? compose_is_server(spec, t)
+               : t->n_ports > 0 || (spec->endpoint != NULL && spec->endpoint->routed);
+}
+
 static bool program_has_exited(const Swarm__V1__Task *t)
 {
     if (status_state(t) != SWARM__V1__TASK_STATE__TASK_FAILED)

@@ -13,6 +13,11 @@
 bool compose_applies(const Swarm__V1__ServiceSpec *spec);
 /** compose_ends_on_success() - true if @task, a version of @spec, has no restart policy and status 0 is final. */
 bool compose_ends_on_success(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__TaskSpec *task);
+/** compose_may_complete() - true if a task of @spec is not restarted after an exit with status 0. */
+bool compose_may_complete(const Swarm__V1__ServiceSpec *spec);
+/** compose_must_keep_running() - true if @t, a task of @spec that has exited with status 0 and is not restarted, is still needed by its
+ * clients. With a restart policy that allows the exit, only a published port or a route shows that. False without the label. */
+bool compose_must_keep_running(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Task *t);
 /** compose_replaces() - true if @t has not ended by its program's own exit, and is replaced whatever the policy. */
 bool compose_replaces(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Task *t);
 /** compose_is_server() - true if @t has a published port or a route, or it or its predecessor has listened. */

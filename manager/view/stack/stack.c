@@ -162,6 +162,13 @@ const Swarm__V1__StackMember *stack_member(const struct view *v, const Swarm__V1
     return m != NULL && m->service == s->meta->key ? m : NULL;
 }
 
+bool stack_has_changed(const Swarm__V1__Stack *s, const Swarm__V1__StackMember *m)
+{
+    return m != nullptr && m->pass > s->good_pass &&
+           (s->attempt == nullptr || m->pass > s->attempt->base_pass) &&
+           m->pass != m->restarted_pass;
+}
+
 const Swarm__V1__StackService *stack_member_item(const struct view *v, const Swarm__V1__Service *s)
 {
     const Swarm__V1__StackMember *m = stack_member(v, s);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * stack.h - read the stored stacks and their revisions. manager/api/stack writes them. Pure.
+ * stack.h - read the stored stacks and their revisions. manager/api/stack and manager/stack write them. Pure.
  *
  * Results are borrowed until the next view_apply(), and NULL if there is none. Items have the content of
  * secrets and the values of variables. */
@@ -10,7 +10,7 @@
 #include "manager/view/resource/resource.h"
 #include "swarm/v1/stack.pb-c.h"
 
-#define STACK_REVISIONS_MAX 10 /* the last one that worked is kept beyond them */
+#define STACK_REVISIONS_MAX 10 /* the last two that worked are kept beyond them */
 
 #define STACK_KIND(name)   SWARM__V1__STACK_ATTEMPT__KIND__##name
 #define STACK_PHASE(name)  SWARM__V1__STACK_ATTEMPT__PHASE__##name
@@ -54,6 +54,9 @@ void stack_pin_images(const struct view *v, Swarm__V1__Stack *edit);
 
 /** stack_member() - what the last deploy has written to @s. NULL if no deploy has. */
 const Swarm__V1__StackMember *stack_member(const struct view *v, const Swarm__V1__Service *s);
+/** stack_has_changed() - true if the requested revision of @s has changed the service of @m, which may be NULL, or has run it. To start
+ * replicas again that had ended is no change. */
+bool stack_has_changed(const Swarm__V1__Stack *s, const Swarm__V1__StackMember *m);
 /** stack_member_item() - what a stack has last written to @s; NULL if none has. */
 const Swarm__V1__StackService *stack_member_item(const struct view *v, const Swarm__V1__Service *s);
 /** stack_fingerprint() - a hash of @spec that no restart, rotation of a secret or new credentials change.

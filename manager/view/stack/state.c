@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/view/stack/state.h"
 
+#include "manager/view/stack/compose.h"
 #include "manager/view/stack/port_handover.h"
 
 enum stack_state stack_state(const Swarm__V1__Stack *s)
@@ -46,4 +47,12 @@ bool stack_is_replacing(const struct view *v, const Swarm__V1__Service *s)
                (stack->good != 0 && s->spec->endpoint != nullptr && s->spec->endpoint->routed);
     /* A withdrawal is the second pass of its request. */
     return m->replaced_pass + (stack->attempt->is_withdrawn ? 1 : 0) >= stack->pass;
+}
+
+bool stack_awaits_verdict(const struct view *v, const Swarm__V1__Service *s)
+{
+    const Swarm__V1__StackMember *m = compose_applies(s->spec) ? stack_member(v, s) : nullptr;
+    const Swarm__V1__Stack *stack = m != nullptr ? stack_find(v, m->stack) : nullptr;
+
+    return stack != nullptr && stack->attempt->phase <= STACK_PHASE(VERIFYING);
 }

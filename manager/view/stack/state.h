@@ -27,5 +27,7 @@ const Swarm__V1__StackFailure *stack_failure(const Swarm__V1__Stack *s);
  * of @s, or has created it with a route, or with the port of a service that it has removed. A first deploy replaces nothing.
  * A change of the stack's record never makes it true, but one of the service's StackMember does. */
 bool stack_is_replacing(const struct view *v, const Swarm__V1__Service *s);
+/** stack_awaits_verdict() - true if @s belongs to a project whose last request has no result yet. */
+bool stack_awaits_verdict(const struct view *v, const Swarm__V1__Service *s);
 
 #endif

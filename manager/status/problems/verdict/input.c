@@ -44,7 +44,9 @@ struct sw_verdict_service verdict_input_service(const Swarm__V1__Service *s)
         .completes =
             mode_is_job(spec) || ends || (restart != NULL && restart->condition != RESTART(ANY)),
         .never_restarts = restart != NULL && restart->condition == RESTART(NONE),
-        .limits_attempts = ends || (restart != NULL && restart->max_attempts > 0),
+        .limits_attempts =
+            (!mode_is_job(spec) && compose_applies(spec) && compose_may_complete(spec)) ||
+            (restart != NULL && restart->max_attempts > 0),
         .is_updating = update == UPDATE(UPDATING) || update == UPDATE(ROLLBACK_STARTED),
         .is_paused = !canary && (update == UPDATE(PAUSED) || update == UPDATE(ROLLBACK_PAUSED)),
         .awaits_promotion = canary,
@@ -57,8 +59,7 @@ static enum sw_task_phase phase_of(const Swarm__V1__ServiceSpec *spec, const str
     const Swarm__V1__TaskState state = status_current_state(t->t);
 
     /* It is not restarted, but its clients still need it. */
-    if (state == STATE(COMPLETE) && !mode_is_job(spec) && compose_is_server(spec, t->t) &&
-        compose_ends_on_success(spec, spec->task))
+    if (state == STATE(COMPLETE) && compose_must_keep_running(spec, t->t))
         return SW_PHASE_FAILED;
     if (state <= STATE(RUNNING))
         return state == STATE(RUNNING) ? SW_PHASE_RUNNING : SW_PHASE_STARTING;

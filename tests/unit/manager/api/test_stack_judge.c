@@ -364,22 +364,126 @@ static void stop(Swarm__V1__Service *s)
 static void change_stop_or_removal_by_hand_is_not_caused_by_the_revision(void **state)
 {
     const uint64_t web = deploy_web();
+    Swarm__V1__Service *s;
 
     (void)state;
     model_scale(&f.m, web, 2);
-    (void)after_ms(0);
-    expect_failure("shop_web", "overtaken by a later change", true);
-    model_scale(&f.m, web, 1);
     assert_int_equal(after_ms(7000), STACK_READY);
+    s = model_edit(&f.m, web);
+    build_image(s, "by-hand:1");
+    model_update(&f.m, s);
+    (void)after_ms(0);
+    (void)fail_task(web);
+    (void)after_ms(0);
+    expect_failure("shop_web", "update paused", true);
+    assert_false(t.verdict.changes_work);
     edit_service(web, stop);
     (void)after_ms(0);
     expect_failure("shop_web", "the service is stopped", true);
+    assert_true(t.verdict.changes_work);
     t.attempt.is_withdrawn = true;
     next_pass();
     assert_int_equal(after_ms(0), STACK_READY);
     model_delete(&f.m, web);
+    assert_int_equal(after_ms(0), STACK_READY);
+    t.attempt.is_withdrawn = false;
+    next_pass();
     (void)after_ms(0);
     expect_failure("shop_web", "the service has been removed", true);
+}
+
+static void change_image(uint64_t service)
+{
+    Swarm__V1__Service *s = model_edit(&f.m, service);
+
+    build_image(s, "next:1");
+    model_update(&f.m, s);
+    write_member(service, 0);
+}
+
+static void sick_side_service_fails_the_stack_only_once_the_changes_are_judged(void **)
+{
+    const uint64_t side = add(build_service("shop_side", 1), false), web = deploy_web();
+
+    t.stack.good_pass = t.stack.pass;
+    edit_service(side, pause_by_dependency);
+    next_pass();
+    change_image(web);
+    assert_int_equal(after_ms(4000), STACK_PENDING);
+    assert_string_equal(t.verdict.service, "shop_web");
+    (void)after_ms(3000);
+    expect_failure("shop_side", "update paused", true);
+    assert_true(t.verdict.changes_work && t.verdict.removal_is_due);
+    next_pass();
+    change_image(web);
+    edit_service(web, pause_by_dependency);
+    (void)after_ms(2500);
+    expect_failure("shop_web", "update paused", false);
+    assert_false(t.verdict.changes_work);
+}
+
+static void crash(uint64_t service)
+{
+    for (int s = 0; model_count(&f.m, service, TASK_STATE(RUNNING), TASK_STATE(RUNNING)) == 0;
+         s++) {
+        assert_in_range(s, 0, 60);
+        assert_int_equal(after_ms(1000), STACK_PENDING);
+    }
+    (void)fail_task(service);
+    (void)after_ms(0);
+}
+
+static void no_failure_counts_while_a_new_dependency_does_not_listen(void **)
+{
+    Swarm__V1__Service *db = build_service("shop_db", 1), *s = build_service("shop_web", 1);
+    uint64_t web;
+
+    build_label(db, "swarm.listen-timeout", "30s");
+    build_label(s, "swarm.depends-on", "shop_db:started");
+    (void)add(db, false);
+    web = add(s, false);
+    begin();
+    (void)after_ms(0);
+    while (f.m.now_ns < TEST_REAL_NS + MODEL_S(54)) {
+        crash(web);
+        assert_int_equal(t.verdict.finding, STACK_PENDING);
+    }
+    (void)after_ms(6000);
+    for (int i = 0; i < 3; i++)
+        crash(web);
+    expect_failure("shop_web", "crash loop", false);
+}
+
+static void report_unhealthy(uint64_t service, Swarm__V1__TaskStatus__Writes writes)
+{
+    struct txn *x = model_begin(&f.m);
+    Swarm__V1__TaskStatus *status =
+        txn_edit_task(x, view_task(f.m.view, model_in_slot(&f.m, service, 1)))->status;
+
+    status->state = TASK_STATE(STARTING);
+    status->reason = SW_REASON_NOT_HEALTHY_YET;
+    status->writes = writes;
+    model_commit(&f.m, x);
+    (void)judge();
+}
+
+static void unhealthy_task_with_data_fails_once_it_has_stopped_writing(void **)
+{
+    const uint64_t web = add(build_service("shop_web", 1), false);
+
+    t.attempt.is_project = true;
+    t.attempt.previous = 1;
+    begin();
+    (void)after_ms(0);
+    report_unhealthy(web, SWARM__V1__TASK_STATUS__WRITES__ONGOING);
+    test_clock_pass(300000);
+    assert_int_equal(judge(), STACK_PENDING);
+    assert_non_null(strstr(t.verdict.text, "it is writing to its data"));
+    report_unhealthy(web, SWARM__V1__TASK_STATUS__WRITES__SOME);
+    test_clock_pass(29000);
+    assert_int_equal(judge(), STACK_PENDING);
+    test_clock_pass(1100);
+    assert_int_equal(judge(), STACK_FAILED);
 }
 
 static void disconnected_node_makes_its_services_pending(void **state)
@@ -822,6 +926,9 @@ int main(void)
         TEST(automatic_rollback_is_caused_by_the_revision),
         TEST(change_stop_or_removal_by_hand_is_not_caused_by_the_revision),
         TEST(disconnected_node_makes_its_services_pending),
+        TEST(sick_side_service_fails_the_stack_only_once_the_changes_are_judged),
+        TEST(no_failure_counts_while_a_new_dependency_does_not_listen),
+        TEST(unhealthy_task_with_data_fails_once_it_has_stopped_writing),
         TEST(route_fails_without_https),
         TEST(large_stack_takes_many_steps_and_a_change_takes_one),
         TEST(watch_has_each_change_and_a_late_one_has_the_findings_and_the_result),

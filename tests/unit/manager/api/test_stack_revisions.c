@@ -13,6 +13,7 @@
 #include "manager/stack/removed.h"
 #include "manager/stack/steps.h"
 #include "manager/storage/claims/claims.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
@@ -32,12 +33,16 @@ static struct model m;
 static struct control control;
 static struct stack_writes writes;
 static struct api api;
+static int applies_for_s;          /* the time that passes after a request */
+static bool waits_for_migrations;  /* false: as if they had begun just after the check */
 static json_t *refusals, *objects; /* of the last plan */
 
 static int setup(void **state)
 {
     (void)state;
     test_clock_reset();
+    waits_for_migrations = false;
+    applies_for_s = 10;
     model_init(&m, 1);
     m.now_ns = sw_now_ns();
     (void)model_node(&m, "node1", 0, 0);
@@ -101,6 +106,21 @@ static void complete(const char *name)
     pass(10);
 }
 
+#define WRITES(x) SWARM__V1__TASK_STATUS__WRITES__##x
+
+/* As the node of the running task of @name would. */
+static void report(const char *name, Swarm__V1__TaskState state,
+                   Swarm__V1__TaskStatus__Writes found)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__TaskStatus *status = txn_edit_task(x, view_task(m.view, task_of(name)))->status;
+
+    status->state = state;
+    status->writes = found;
+    status->applied_ns = (uint64_t)m.now_ns;
+    model_commit(&m, x);
+}
+
 static struct stack_step begin_step(void)
 {
     return (struct stack_step){ &writes,         m.view,   "s", pb_clone(stack()),
@@ -126,7 +146,7 @@ static void apply(void)
         if (stack()->attempt->n_written > x.batch) /* the loops run between the batches */
             model_run(&m);
     }
-    pass(10);
+    pass(applies_for_s);
 }
 
 /* What the loop does once the services work. */
@@ -134,9 +154,7 @@ static void works(void)
 {
     struct stack_step x = begin_step();
 
-    stack_revision(x.stack, x.stack->target)->result = STACK_RESULT(WORKED);
-    x.stack->good = x.stack->target;
-    x.stack->good_pass = x.stack->pass;
+    stack_decide(&x, &(struct stack_findings){ .finding = STACK_READY }, false);
     x.stack->attempt->phase = STACK_PHASE(DONE);
     (void)stack_remove_others(&x);
     end_step(&x);
@@ -149,16 +167,10 @@ static void works(void)
 static Swarm__V1__StackFailure__Hold fails(const char *name)
 {
     struct stack_step x = begin_step();
-    const struct stack_findings f = { .finding = STACK_FAILED, .service = name, .text = "exit 1" };
-    struct stack_observations o = { .finding = STACK_FAILED,
-                                    .is_overdue = true,
-                                    .may_withdraw = x.stack->attempt->is_project &&
-                                                    !x.stack->attempt->is_withdrawn };
-    struct stack_verdict verdict;
 
-    stack_observe_return(&x, &f, &o);
-    verdict = stack_verdict(&o);
-    stack_fail(&x, &f, &verdict);
+    stack_decide(
+        &x, &(struct stack_findings){ .finding = STACK_FAILED, .service = name, .text = "exit 1" },
+        true);
     end_step(&x);
     apply();
     return stack()->attempt->failure->hold;
@@ -190,6 +202,8 @@ static bool try_to_submit(Swarm__V1__StackAttempt__Kind kind, json_t *body)
     for (size_t i = 0; kind == STACK_KIND(ROLLBACK) && i < r.draft.services.n + r.draft.kept.n; i++)
         stack_check_service(&r, stack_draft_service_at(&r.draft, i)->service, NULL);
     stack_check_together(&r);
+    if (waits_for_migrations)
+        stack_check_migrations(&r);
     json_decref(refusals);
     json_decref(objects);
     refusals = json_incref(r.refusals);
@@ -298,7 +312,7 @@ static void last_good_revision_survives_bad_deploys_and_the_state_stops_growing(
     assert_int_equal(count_items(), n_items);
 }
 
-static void new_image_on_a_written_volume_is_not_withdrawn(void **state)
+static void new_image_on_a_written_volume_stays_while_the_rest_is_withdrawn(void **state)
 {
     (void)state;
     deploy(entry("db", "db:16", WITH_DATA), entry("web", "web:1", NULL));
@@ -307,9 +321,19 @@ static void new_image_on_a_written_volume_is_not_withdrawn(void **state)
     assert_int_equal(fails("web"), STACK_HOLD(NONE));
     works();
     deploy(entry("db", "db:17", WITH_DATA), entry("web", "web:2", NULL));
-    assert_int_equal(fails("web"), STACK_HOLD(DATA));
-    assert_string_equal(stack()->attempt->failure->held_by, "db");
+    assert_int_equal(fails("web"), STACK_HOLD(NONE));
     assert_string_equal(image_of("db"), "db:17");
+    assert_string_equal(image_of("web"), "web:1");
+    assert_string_equal(stack()->attempt->held[0]->image, "db:17");
+    works();
+    assert_int_equal(stack_revision(stack(), 3)->result, STACK_RESULT(WITHDRAWN));
+    assert_int_equal(stack_revision(stack(), 4)->origin, STACK_ORIGIN(WITHDRAWAL));
+    assert_int_equal(stack_revision(stack(), 4)->restores, 1);
+    assert_int_equal(stack()->good, 4);
+    deploy(entry("db", "db:18", WITH_DATA), entry("web", "web:1", NULL));
+    assert_int_equal(fails("db"), STACK_HOLD(DATA)); /* nothing else would return */
+    assert_string_equal(stack()->attempt->failure->held_by, "db");
+    assert_string_equal(image_of("db"), "db:18");
 }
 
 static void new_image_on_a_volume_that_the_stack_replicates_is_not_withdrawn(void **state)
@@ -323,7 +347,8 @@ static void new_image_on_a_volume_that_the_stack_replicates_is_not_withdrawn(voi
     x = model_begin(&m);
     txn_edit_service(x, service("db"))->spec->task->container->mounts[0]->replicated = true;
     model_commit(&m, x);
-    assert_int_equal(fails("web"), STACK_HOLD(DATA));
+    (void)fails("web");
+    assert_string_equal(image_of("db"), "db:17");
 }
 
 static void deploy_that_a_restore_has_brought_back_is_not_withdrawn(void **state)
@@ -353,7 +378,8 @@ static void change_by_hand_that_has_not_worked_yet_is_neither_good_nor_undone(vo
     set_image_by_hand("db", "db:17"); /* its task still has the old image */
     deploy(entry("db", "db:17", NULL), entry("web", "web:2", NULL));
     assert_int_equal(stack()->good, 1);
-    assert_int_equal(fails("web"), STACK_HOLD(NOT_CAUSED));
+    assert_int_equal(fails("web"), STACK_HOLD(NONE));
+    assert_string_equal(image_of("web"), "web:1");
     assert_string_equal(image_of("db"), "db:17");
 }
 
@@ -747,12 +773,13 @@ static void kept_service_keeps_what_it_depends_on(void **)
 static void withdrawal_does_not_pass_a_revision_that_stayed_with_a_newer_image(void **)
 {
     release_with("db:16", "web:1");
-    deploy(entry("db", "db:17", WITH_DATA), entry("web", "web:2", NULL));
-    assert_int_equal(fails("web"), STACK_HOLD(DATA));
-    deploy(entry("db", "db:18", WITH_DATA), entry("web", "web:3", NULL));
-    model_report(&m, task_of("db"), TASK_STATE(FAILED));
+    deploy(entry("db", "db:17", WITH_DATA), entry("web", "web:1", NULL));
     assert_int_equal(fails("db"), STACK_HOLD(DATA));
+    deploy(entry("db", "db:18", WITH_DATA), entry("web", "web:3", NULL));
+    report("db", TASK_STATE(FAILED), WRITES(NOTHING));
+    assert_int_equal(fails("db"), STACK_HOLD(NONE));
     assert_string_equal(image_of("db"), "db:18");
+    assert_string_equal(image_of("web"), "web:1");
 }
 
 static void withdrawal_does_not_pass_a_rename_that_stayed_with_a_newer_image(void **)
@@ -762,7 +789,8 @@ static void withdrawal_does_not_pass_a_rename_that_stayed_with_a_newer_image(voi
     assert_int_equal(fails("web"), STACK_HOLD(DATA));
     deploy(entry("pg", "db:18", WITH_DATA), entry("web", "web:3", nullptr));
     model_report(&m, task_of("pg"), TASK_STATE(FAILED));
-    assert_int_equal(fails("pg"), STACK_HOLD(DATA));
+    (void)fails("pg");
+    assert_string_equal(image_of("pg"), "db:18");
     assert_null(service("db"));
 }
 
@@ -795,6 +823,232 @@ static void withdrawal_leaves_only_the_data_of_the_failed_request(void **state)
         else
             assert_string_equal(stack()->attempt->left_data[0], "more");
     }
+}
+
+static void task_that_has_ended_keeps_its_service_only_if_it_may_have_written(void **state)
+{
+    static const Swarm__V1__TaskStatus__Writes all[] = { WRITES(NOTHING), WRITES(SOME),
+                                                         WRITES(UNKNOWN) };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(all); i++) {
+        teardown(state);
+        setup(state);
+        release_with("db:16", "web:1");
+        deploy(entry("db", "db:17", WITH_DATA), entry("web", "web:2", nullptr));
+        report("db", TASK_STATE(FAILED), all[i]);
+        assert_int_equal(fails("db"), STACK_HOLD(NONE));
+        assert_string_equal(image_of("db"), all[i] == WRITES(NOTHING) ? "db:16" : "db:17");
+        assert_string_equal(image_of("web"), "web:1");
+        assert_int_equal(stack()->attempt->n_writers, 0);
+    }
+}
+
+static void own_image_returns_once_its_task_has_stopped_writing(void **)
+{
+    const struct stack_findings failure = { .finding = STACK_FAILED,
+                                            .service = "web",
+                                            .text = "exit 1" };
+    struct stack_step x;
+
+    deploy(database("worker", (struct release){ .image = "app:1", .is_own = true }),
+           entry("web", "app:1", nullptr));
+    works();
+    deploy(database("worker", (struct release){ .image = "app:2", .is_own = true }),
+           entry("web", "app:2", nullptr));
+    for (int is_writing = 1; is_writing >= 0; is_writing--) {
+        report("worker", TASK_STATE(STARTING), is_writing ? WRITES(ONGOING) : WRITES(SOME));
+        x = begin_step();
+        stack_decide(&x, &failure, false);
+        end_step(&x);
+        assert_int_equal(stack()->attempt->is_withdrawn, !is_writing);
+        model_report(&m, model_in_slot(&m, service("worker")->o->key, 1), TASK_STATE(RUNNING));
+    }
+    apply();
+    assert_string_equal(image_of("worker"), "app:1");
+    assert_int_equal(stack()->target, 1);
+    assert_int_equal(stack()->attempt->n_writers, 1);
+    assert_string_equal(stack()->attempt->writers[0], "worker");
+}
+
+static void withdrawal_returns_to_what_was_serving_in_a_revision_that_has_failed(void **)
+{
+    deploy(entry("export", "export:1", nullptr), entry("web", "web:1", nullptr));
+    assert_int_equal(fails("export"), STACK_HOLD(NOTHING_WORKED));
+    for (int i = 0; i < STACK_REVISIONS_MAX + 2; i++) {
+        deploy(entry("export", "export:1", nullptr), entry("web", "web:2", nullptr));
+        assert_false(stack_has_changed(stack(), stack_member(m.view, service("export")->s)));
+        assert_int_equal(fails("web"), STACK_HOLD(NONE));
+        works();
+        assert_string_equal(image_of("web"), "web:1");
+    }
+    assert_int_equal(stack_revision(stack(), 1)->result, STACK_RESULT(FAILED));
+}
+
+static void withdrawal_leaves_a_service_that_was_scaled_meanwhile(void **)
+{
+    static const char one[] = "{\"Spec\":{\"Mode\":{\"Replicated\":{\"Replicas\":1}}}}";
+
+    deploy(entry("worker", "worker:1", one), entry("web", "web:1", nullptr));
+    works();
+    deploy(entry("worker", "worker:1", one), entry("web", "web:2", nullptr));
+    model_scale(&m, service("worker")->o->key, 3);
+    assert_int_equal(fails("web"), STACK_HOLD(NONE));
+    assert_string_equal(image_of("web"), "web:1");
+    assert_int_equal(mode_replicas(service("worker")->s->spec), 3);
+}
+
+static void failed_deploys_do_not_make_a_rollback_forget_the_previous_good_revision(void **)
+{
+    for (int good = 1; good <= 2; good++) {
+        deploy(entry("web", good == 1 ? "web:1" : "web:2", nullptr), nullptr);
+        works();
+        for (int i = 0; i < STACK_REVISIONS_MAX; i++) {
+            deploy(entry("web", "web:broken", nullptr), nullptr);
+            assert_int_equal(fails("web"), STACK_HOLD(NONE));
+            works();
+        }
+    }
+    roll_back();
+    assert_string_equal(image_of("web"), "web:1");
+}
+
+/* ---- tasks that end early or late ------------------------------------------------------------ */
+
+#define OF_PROJECT(more) "{\"Spec\":{\"Labels\":{\"swarm.compose\":\"true\"}" more "}}"
+#define UPDATE(x)        SWARM__V1__UPDATE_STATUS__STATE__##x
+
+static size_t count_running(const char *name, const char *image)
+{
+    size_t n = 0;
+
+    service_each_task(t, service(name)) n +=
+        task_is_live(t->t) && status_state(t->t) == TASK_STATE(RUNNING) &&
+        strcmp(view_task_spec(t, nullptr)->container->image, image) == 0;
+    return n;
+}
+
+/* It leaves the tasks at the moment in which the first new one runs. */
+static void begin_update(const char *more)
+{
+    deploy(entry("web", "web:1", more), nullptr);
+    works();
+    applies_for_s = 0;
+    deploy(entry("web", "web:2", more), nullptr);
+    assert_int_equal(count_running("web", "web:2"), 1);
+}
+
+static void early_exit_pauses_the_update_of_a_project_only_if_its_file_says_so(void **state)
+{
+#define THREE(action)                                                                              \
+    ",\"Mode\":{\"Replicated\":{\"Replicas\":3}},\"UpdateConfig\":{\"Parallelism\":1,\"Delay\":"   \
+    "2000000000" action "}"
+    for (int is_stated = 0; is_stated < 2; is_stated++) {
+        uint64_t first = 0;
+
+        teardown(state);
+        setup(state);
+        begin_update(is_stated ? OF_PROJECT(THREE(",\"FailureAction\":\"pause\""))
+                               : OF_PROJECT(THREE("")));
+        service_each_task(t, service("web")) first = t->o->key;
+        model_report(&m, first, TASK_STATE(FAILED));
+        pass(9); /* its restart has run for less than five seconds */
+        assert_int_equal(count_running("web", "web:1"), 2);
+        assert_int_equal(service("web")->s->update_status->state,
+                         is_stated ? UPDATE(PAUSED) : UPDATE(UPDATING));
+        pass(20);
+        assert_int_equal(count_running("web", "web:2"), is_stated ? 1 : 3);
+        assert_int_equal(service("web")->s->update_status->state,
+                         is_stated ? UPDATE(PAUSED) : UPDATE(COMPLETED));
+    }
+}
+
+static void quick_one_shot_completes_its_update_unless_it_has_a_port(void **state)
+{
+#define ON_FAILURE ",\"TaskTemplate\":{\"RestartPolicy\":{\"Condition\":\"on-failure\"}}"
+    for (int has_port = 0; has_port < 2; has_port++) {
+        teardown(state);
+        setup(state);
+        begin_update(
+            has_port ? OF_PROJECT(ON_FAILURE ",\"EndpointSpec\":{\"Ports\":[{\"TargetPort\":80}]}")
+                     : OF_PROJECT(ON_FAILURE));
+        complete("web");
+        assert_int_equal(service("web")->s->update_status->state,
+                         has_port ? UPDATE(PAUSED) : UPDATE(COMPLETED));
+    }
+}
+
+static void task_in_its_grace_period_uses_granted_time(void **)
+{
+    struct stack_step x;
+    struct txn *edit;
+
+    deploy(entry("worker", "app:1",
+                 "{\"Spec\":{\"TaskTemplate\":{\"ContainerSpec\":{\"StopGracePeriod\":"
+                 "1800000000000}}}}"),
+           nullptr);
+    x = (struct stack_step){ .view = m.view, .name = "s", .now_ns = m.now_ns };
+    assert_false(stack_uses_granted_time(&x));
+    edit = model_begin(&m);
+    txn_edit_task(edit, view_task(m.view, task_of("worker")))->desired = TASK_STATE(SHUTDOWN);
+    model_commit(&m, edit);
+    x.now_ns += MODEL_S(1790);
+    assert_true(stack_uses_granted_time(&x));
+    x.now_ns += MODEL_S(60);
+    assert_false(stack_uses_granted_time(&x));
+}
+
+static bool try_to_deploy(json_t *first, json_t *second)
+{
+    return try_to_submit(STACK_KIND(DEPLOY), json_pack("{s:b,s:b,s:[o,o*]}", "Project", true,
+                                                       "Prune", true, "Services", first, second));
+}
+
+static void deploy_waits_for_a_running_step_unless_it_repeats_the_revision(void **state)
+{
+    static const char *const kinds[] = { STEP, JOB_STEP };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++) {
+        teardown(state);
+        setup(state);
+        waits_for_migrations = true;
+        deploy(entry("migrate", "web:1", kinds[i]), entry("db", "db:1", nullptr));
+        assert_true(
+            try_to_deploy(entry("migrate", "web:1", kinds[i]), entry("db", "db:1", nullptr)));
+        assert_false(
+            try_to_deploy(entry("migrate", "web:1", kinds[i]), entry("db", "db:2", nullptr)));
+        assert_false(try_to_deploy(entry("db", "db:1", nullptr), nullptr));
+        assert_non_null(json_object_get(json_array_get(refusals, 0), "IsRunning"));
+        complete("migrate");
+        assert_true(try_to_deploy(entry("migrate", "web:2", kinds[i]), nullptr));
+    }
+}
+
+static void deploy_waits_for_another_service_only_if_that_had_run_to_completion(void **)
+{
+    static const char once[] = OF_PROJECT(ON_FAILURE);
+
+    waits_for_migrations = true;
+    deploy(entry("migrate", "web:1", once), entry("web", "web:1", nullptr));
+    deploy(entry("migrate", "web:2", once),
+           entry("web", "web:1", nullptr)); /* it may be a worker */
+    complete("migrate");
+    deploy(entry("migrate", "web:3", once), entry("web", "web:1", nullptr));
+    assert_true(try_to_deploy(entry("migrate", "web:3", once), entry("web", "web:2", nullptr)));
+    assert_false(try_to_deploy(entry("migrate", "web:4", once), entry("web", "web:2", nullptr)));
+    complete("migrate");
+    assert_true(try_to_deploy(entry("migrate", "web:4", once), entry("web", "web:2", nullptr)));
+}
+
+static void step_that_starts_after_the_check_of_the_next_deploy_is_not_ended(void **)
+{
+    uint64_t task;
+
+    deploy(entry("migrate", "web:1", STEP), nullptr);
+    task = task_of("migrate");
+    deploy(entry("migrate", "web:2", STEP), nullptr);
+    assert_int_equal(task_of("migrate"), task);
+    complete("migrate");
+    assert_int_equal(count_running("migrate", "web:2"), 1);
 }
 
 static void service_that_had_completed_is_not_run_again(void **state)
@@ -969,7 +1223,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(existing_stack_gets_its_first_revision_without_a_restart),
         TEST(last_good_revision_survives_bad_deploys_and_the_state_stops_growing),
-        TEST(new_image_on_a_written_volume_is_not_withdrawn),
+        TEST(new_image_on_a_written_volume_stays_while_the_rest_is_withdrawn),
         TEST(new_image_on_a_volume_that_the_stack_replicates_is_not_withdrawn),
         TEST(deploy_that_a_restore_has_brought_back_is_not_withdrawn),
         TEST(change_by_hand_that_has_not_worked_yet_is_neither_good_nor_undone),
@@ -997,6 +1251,17 @@ int main(void)
         TEST(running_service_of_another_profile_holds_only_data_that_it_does_not_share),
         TEST(withdrawal_leaves_only_the_data_of_the_failed_request),
         TEST(service_that_had_completed_is_not_run_again),
+        TEST(task_that_has_ended_keeps_its_service_only_if_it_may_have_written),
+        TEST(own_image_returns_once_its_task_has_stopped_writing),
+        TEST(withdrawal_returns_to_what_was_serving_in_a_revision_that_has_failed),
+        TEST(withdrawal_leaves_a_service_that_was_scaled_meanwhile),
+        TEST(failed_deploys_do_not_make_a_rollback_forget_the_previous_good_revision),
+        TEST(early_exit_pauses_the_update_of_a_project_only_if_its_file_says_so),
+        TEST(quick_one_shot_completes_its_update_unless_it_has_a_port),
+        TEST(task_in_its_grace_period_uses_granted_time),
+        TEST(deploy_waits_for_a_running_step_unless_it_repeats_the_revision),
+        TEST(deploy_waits_for_another_service_only_if_that_had_run_to_completion),
+        TEST(step_that_starts_after_the_check_of_the_next_deploy_is_not_ended),
         TEST(every_listed_revision_that_has_worked_keeps_its_images),
         TEST(revision_without_its_image_is_refused_unless_a_registry_has_it),
         TEST(commit_that_changes_nothing_becomes_the_running_one),

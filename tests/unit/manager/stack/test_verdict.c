@@ -33,6 +33,13 @@ static const struct {
     { { BROKEN, .stated_by = "web", .migrating = "migrate" }, STACK_FAIL, STACK_HOLD(STATED) },
     { { BROKEN, .migrating = "migrate", .refused = "db" }, STACK_WAIT, STACK_HOLD(NONE) },
     { { BROKEN, .migrating = "migrate", .is_overdue = true }, STACK_FAIL, STACK_HOLD(DATA) },
+    { { BROKEN, .writing = "web", .converting = "db" }, STACK_WAIT, STACK_HOLD(NONE) },
+    { { BROKEN, .writing = "web", .is_overdue = true }, STACK_FAIL, STACK_HOLD(DATA) },
+    { { BROKEN, .changes_work = true }, STACK_FAIL, STACK_HOLD(NOT_CAUSED) },
+    { { BROKEN, .changes_work = true, .has_failed = true }, STACK_WAIT, STACK_HOLD(NONE) },
+    { { .finding = STACK_FAILED, .changes_work = true, .is_withdrawal = true },
+      STACK_ACCEPT,
+      STACK_HOLD(NONE) },
     { { BROKEN, .converting = "db" }, STACK_FAIL, STACK_HOLD(DATA) },
     { { BROKEN, .refused = "db" }, STACK_FAIL, STACK_HOLD(REFUSED) },
     { { BROKEN }, STACK_WITHDRAW, STACK_HOLD(NONE) },
@@ -46,7 +53,8 @@ static void first_row_that_applies_decides(void **)
     for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++) {
         const struct stack_verdict v = stack_verdict(&rows[i].o);
 
-        if (v.decision != rows[i].decision || v.hold != rows[i].hold)
+        if (v.decision != rows[i].decision || v.hold != rows[i].hold ||
+            v.has_worked != (rows[i].o.finding == STACK_READY || rows[i].o.changes_work))
             fail_msg("row %zu: decision %d, hold %d", i, v.decision, v.hold);
     }
 }
