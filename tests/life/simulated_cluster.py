@@ -68,6 +68,7 @@ class SimulatedCluster(Cluster):
         self.running: dict[str, list[Container]] = {}  # by service
         self.files: dict[tuple[int, str], list[str]] = collections.defaultdict(list)
         self.asked: set[str] = set()  # by the present command
+        self.detaches = False  # likewise
         self.output = ""  # of the simulator, other than its answers
 
     def ask(self, **command: object) -> Any:
@@ -100,6 +101,7 @@ class SimulatedCluster(Cluster):
 
     def shell(self, command: str, folder: pathlib.Path) -> tuple[int, str]:
         self.asked.clear()
+        self.detaches = command.startswith("swarm deploy --detach ")
         words = command.split() if re.fullmatch(r"[\w ./:=-]+", command) else ["sh", "-c", command]
         with subprocess.Popen(words, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, env=self.environment(folder, self.client),
@@ -121,6 +123,9 @@ class SimulatedCluster(Cluster):
         path = urllib.parse.unquote(re.sub(r"^/v[\d.]+", "", target).partition("?")[0])
         if path == "/watch":  # that stream never ends, so the client has to poll
             return 404, "{}"
+        if self.detaches and path.endswith("/watch"):  # the simulator would answer only with the result
+            self.wait(0.3)
+            return 200, json.dumps({"State": self.get(path.removesuffix("/watch"))["State"]}) + "\n"
         if target in self.asked and method == "GET":
             self.wait(2)
         self.asked.add(target)
@@ -142,6 +147,8 @@ class SimulatedCluster(Cluster):
                 service["ImageVolumes"] = json.dumps(IMAGES[image])
             body = json.dumps(deploy)
         response = self.ask(Method=method, Target=target, Headers=request.headers, Body=body)
+        if '"IsRunning"' in response["Body"]:  # the client waits for a migration
+            self.wait(10)
         return response["Status"], response["Body"]
 
 

@@ -21,6 +21,7 @@
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/combination/load.h"
 #include "tests/sim/system/driven/mounts.h"
+#include "tests/sim/system/driven/program.h"
 #include "tests/sim/system/stack/files.h"
 #include "tests/sim/system/volume/tasks.h"
 #include "tests/sim/system/wrap.h"
@@ -233,14 +234,22 @@ void ctr_prepare(struct ctr *c)
     }
 }
 
+static void on_unhealthy(void *arg)
+{
+    struct ctr *c = arg;
+
+    c->next = NULL;
+    c->unhealthy = true;
+    c->ops->health(c->arg, false);
+}
+
 static void on_trouble(void *arg)
 {
     struct ctr *c = arg;
 
     c->next = NULL;
     if (behaves(c, "unhealthy")) {
-        c->unhealthy = true;
-        c->ops->health(c->arg, false);
+        on_unhealthy(c);
     } else if (strstr(c->spec->container->image, "finishes") != NULL) {
         mark_dead(c, behaves(c, "crashes"));
         if (c->exit.code == 0)
@@ -261,10 +270,28 @@ static void on_healthy(void *arg)
     c->ops->health(c->arg, true);
 }
 
+static void on_program_exit(void *arg)
+{
+    struct ctr *c = arg;
+
+    c->next = NULL;
+    mark_dead(c, program_of(c->spec->container).status);
+    c->ops->ended(c->arg, &c->exit);
+}
+
 /* Plans the next event of a container that has been started or adopted. */
 static void watch(struct ctr *c, int64_t soonest_ns)
 {
-    if (has_health_check(c) && !behaves(c, "unhealthy"))
+    const struct program p = program_start(c->spec->container, c->task);
+
+    if (p.exit_ns >= 0)
+        schedule(c, p.exit_ns + SIM_MS(5), p.exit_ns + SIM_MS(100), on_program_exit);
+    else if (p.start_ns >= 0 && has_health_check(c) &&
+             p.start_ns > c->spec->container->health->start_period_ns)
+        schedule(c, SIM_S(2), SIM_S(3), on_unhealthy);
+    else if (p.start_ns >= 0 && has_health_check(c))
+        schedule(c, p.start_ns, p.start_ns + SIM_S(1), on_healthy);
+    else if (has_health_check(c) && !behaves(c, "unhealthy"))
         schedule(c, soonest_ns, SIM_S(3), on_healthy);
     else
         schedule(c, soonest_ns, SIM_S(12), on_trouble);
@@ -353,7 +380,11 @@ static void begin_ending(struct ctr *c, enum ctr_op op, int64_t longest_ns)
 
 void ctr_stop(struct ctr *c, int64_t grace_ms)
 {
+    const int64_t job_ns = SW_MIN(program_of(c->spec->container).job_ns, SIM_MS(grace_ms));
+
     begin_ending(c, CTR_STOP, SIM_MS(1 + SW_MIN(grace_ms, 2000)));
+    if (job_ns > 0 && c->stage == CTR_RUNNING)
+        schedule(c, job_ns, job_ns + SIM_MS(100), on_ending);
 }
 
 /* A fault may make a node miss the deadline, and the leader then stops waiting for it. A node

@@ -22,7 +22,7 @@
 #include "tests/sim/system/network.h"
 
 constexpr size_t HEADERS_MAX = 16;
-constexpr int64_t RESPONSE_NS = SIM_S(900); /* more than the leader's patience with a deploy */
+constexpr int64_t RESPONSE_NS = SIM_S(3600); /* more than the slowest deploy of tests/life */
 
 /* ---- requests -------------------------------------------------------------------------------- */
 
