@@ -302,7 +302,10 @@ static void describe_stack(const struct page *p, const json_t *stack, struct sw_
     };
 
     sw_buf_puts(name, js_str(stack, "Name"));
-    for (size_t i = 0; i < SW_ARRAY_LEN(texts); i++) {
+    if (js_bool(stack, "ChangesWork"))
+        sw_buf_printf(state, "revision %lld works, but another service does not",
+                      (long long)js_int(stack, "Revision"));
+    for (size_t i = 0; i < SW_ARRAY_LEN(texts) && state->len == 0; i++) {
         if (js_is(stack, "State", texts[i][0]))
             sw_buf_printf(state, "%s%lld%s", texts[i][1], (long long)js_int(stack, "Revision"),
                           texts[i][2]);

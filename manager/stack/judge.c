@@ -271,6 +271,7 @@ static bool begin_next(const struct judge_context *c, struct pass *p)
     return true;
 }
 
+/* Failures do not count while a dependency is starting, so the restarts would extend the wait without limit. */
 static void note_progress(struct pass *p, const Swarm__V1__Task *t)
 {
     int64_t at_ns = 0;
@@ -279,7 +280,8 @@ static void note_progress(struct pass *p, const Swarm__V1__Task *t)
         (status_state(t) == SWARM__V1__TASK_STATE__TASK_SHUTDOWN &&
          t->spec_version != p->spec_version))
         at_ns = state_task_ms(t) * SW_NS_PER_MS;
-    else if (status_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING && status_wanted(t))
+    else if (status_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING && status_wanted(t) &&
+             (t->replaces == 0 || t->by_update || t->moved || !p->current->has_starting_dependency))
         at_ns = (int64_t)t->status->running_ns;
     /* The runs of a scheduled job would extend the wait without limit. */
     if (!p->verdict.service.is_idle && at_ns / SW_NS_PER_MS >= p->current->since_ms)

@@ -39,14 +39,12 @@ bool judge_is_blocked(const struct view_service *s, const struct sw_map *finding
     return false;
 }
 
-/* Return: INT64_MAX while @t is starting. The last status of a task that listens is the one that has reported its ports. */
+/* Return: INT64_MAX while the live @t is starting. The last status of a task that listens is the one that has reported its ports. */
 static int64_t up_ns(const Swarm__V1__Task *t, bool is_first)
 {
     const Swarm__V1__TaskStatus *status = t->status;
     int64_t latest_ns;
 
-    if (!task_is_live(t))
-        return 0;
     if (status_current_state(t) < SWARM__V1__TASK_STATE__TASK_RUNNING)
         return INT64_MAX;
     latest_ns = (int64_t)status->running_ns + (is_first ? FIRST_START_NS : 0);
@@ -63,6 +61,7 @@ int64_t judge_dependencies_up_ms(const struct judge_context *c, const struct vie
     for (const struct sw_dependency *d = all.v; d < all.v + all.n; d++) {
         const struct view_service *other = view_service_by_name(c->source->view, d->service);
         bool is_first;
+        int64_t first_ns = 0; /* one task that is up is enough */
         unsigned n = 0;
 
         if (other == nullptr || d->condition == SW_CONDITION_COMPLETED ||
@@ -71,9 +70,14 @@ int64_t judge_dependencies_up_ms(const struct judge_context *c, const struct vie
         is_first = d->condition == SW_CONDITION_STARTED && other->o->key >= first_new_key &&
                    status_watches_ports(other->s->spec->annotations);
         for (struct sw_list *l = other->tasks.prev; l != &other->tasks && n++ < TASKS_MAX;
-             l = l->prev)
-            at_ns =
-                SW_MAX(at_ns, up_ns(sw_list_entry(l, struct view_task, of_service)->t, is_first));
+             l = l->prev) {
+            const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+            if (task_is_live(t))
+                first_ns =
+                    first_ns != 0 ? SW_MIN(first_ns, up_ns(t, is_first)) : up_ns(t, is_first);
+        }
+        at_ns = SW_MAX(at_ns, first_ns);
     }
     return SW_MIN(at_ns, c->now_ns) / SW_NS_PER_MS;
 }

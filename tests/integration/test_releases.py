@@ -5,6 +5,7 @@ import os
 
 import pytest
 
+from helpers.lab import wait_for
 from life.lab_cluster import lab_cluster
 from life.releases import run_releases
 
@@ -43,6 +44,25 @@ def test_newer_image_stays_only_if_it_has_written(cluster, tmp_path):
     assert "withdrawal to 1" in cluster.shell("swarm stack history shop", tmp_path)[1]
     assert cluster.shell(said.splitlines()[-1].partition("run: ")[2], tmp_path)[0] == 0
     cluster.shell("swarm stack rm --volumes --force shop", tmp_path)
+
+
+def test_stopped_service_fails_the_command_but_not_the_revision(cluster, tmp_path):
+    """Like step 3 of deploy/docs/postgresql.md."""
+    def state():
+        return cluster.get("/stacks/side")["State"]
+
+    web = "sleep 1000", {"depends_on": ["db"]}
+    assert deploy(cluster, tmp_path, "side", web=web, db=("sleep 1001", {}), newdb=("sleep 1000", {}))[0] == 0
+    assert cluster.shell("swarm service stop side_web side_db side_newdb", tmp_path)[0] == 0
+    status, said = deploy(cluster, tmp_path, "side", web=web, db=("sleep 1002", {}))
+    assert status == 1 and "Stack side runs revision 2. What that has changed works, but service side_" in said
+    assert "revision 2 works, but another service does not" in cluster.shell("swarm status", tmp_path)[1]
+    assert [r["Result"] for r in cluster.get("/stacks/side")["Revisions"]] == ["worked", "worked"]
+    for name in "side_db", "side_web":
+        assert state() == "failed" and cluster.shell(f"swarm service start {name}", tmp_path)[0] == 0
+    wait_for("the result", lambda: state() == "done")
+    assert "side_newdb" not in cluster.shell("swarm service ls", tmp_path)[1]
+    cluster.shell("swarm stack rm side", tmp_path)
 
 
 @pytest.mark.slow

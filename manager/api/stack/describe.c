@@ -101,8 +101,7 @@ json_t *stack_describe_state(const struct api *a, const Swarm__V1__Resource *r)
                                   codec_strings(attempt->n_writers, attempt->writers));
     if (failure != nullptr && attempt->n_held > 0)
         add_held(s, failure);
-    api_put_flag(failure, "ChangesWork",
-                 failure != nullptr && !attempt->is_withdrawn && s->good_pass == s->pass);
+    api_put_flag(failure, "ChangesWork", failure != nullptr && stack_changes_work(s));
     if (attempt->n_completed_steps > 0)
         (void)json_object_set_new(
             failure != NULL ? failure : o, "CompletedSteps",

@@ -92,9 +92,11 @@ static bool step_stacks(struct status_services *s, struct api_list *l)
     modified = stack_modified_json(v, r, s->modified, &l->work);
     state = stack_present_state(l->a, r);
     if (state != STACK_IS_DONE || json_array_size(modified) > 0)
-        api_list_add(l, json_pack("{s:o,s:s,s:I,s:O}", "Name", why_text(r->name), "State",
+        api_list_add(l, json_pack("{s:o,s:s,s:I,s:O,s:o*}", "Name", why_text(r->name), "State",
                                   stack_state_name(state), "Revision",
-                                  (json_int_t)stack_of(v, r)->target, "Modified", modified));
+                                  (json_int_t)stack_of(v, r)->target, "Modified", modified,
+                                  "ChangesWork",
+                                  stack_changes_work(stack_of(v, r)) ? json_true() : NULL));
     return true;
 }
 

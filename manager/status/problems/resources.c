@@ -90,6 +90,8 @@ static void examine_stack(struct resource_search *s, const Swarm__V1__Resource *
     f = a->is_withdrawn ? a->withdrawal_failure : a->failure;
     sw_buf_printf(&text, "%srevision %" PRIu64, a->is_withdrawn ? "the return to " : "",
                   stack->target);
+    if (stack_changes_work(stack))
+        sw_buf_puts(&text, " (what it has changed works)");
     if (f != NULL && f->hold == STACK_HOLD(DATA))
         sw_buf_printf(&text, " (not withdrawn, because %s may be converting its data)", f->held_by);
     if (f != NULL)

@@ -205,7 +205,10 @@ json_t *state_stack(const struct view *v, const Swarm__V1__Resource *r)
     state_put_int(j, "requested", (int64_t)s->attempt->revision);
     state_put_int(j, "revision", (int64_t)s->target);
     state_put_int(j, "time", target != NULL ? state_ms(target->time_ns) : 0);
-    state_put_int(j, "restores", target != NULL ? (int64_t)target->restores : 0);
+    state_put_int(
+        j, "restores",
+        target != NULL && target->origin == STACK_ORIGIN(ROLLBACK) ? (int64_t)target->restores : 0);
+    state_put_int(j, "worked", stack_changes_work(s) ? (int64_t)s->target : 0);
     return j;
 }
 

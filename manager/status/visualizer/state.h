@@ -17,7 +17,7 @@
  *            schedule succeeded (when a run of a job with a schedule last completed)
  *   stack    key name state (as in GET /stacks, but never "paused") since (of that state)
  *            revision (that the services have or are getting) time (of that) restores (a revision)
- *            requested (the revision of the last request)
+ *            requested (the revision of the last request), worked (that too, if only another service has failed)
  *   task     key id service slot node state desired image digest since created error message exit
  *            cpus memory (reserved) spec (version) output halted (1: its node lost power or restarted)
  *            iteration (of a job's run) restarts (added by feed.c) */

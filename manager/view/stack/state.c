@@ -34,6 +34,12 @@ const Swarm__V1__StackFailure *stack_failure(const Swarm__V1__Stack *s)
     return a->is_withdrawn || a->phase == STACK_PHASE(FAILED) ? a->failure : NULL;
 }
 
+bool stack_changes_work(const Swarm__V1__Stack *s)
+{
+    return s->attempt->phase == STACK_PHASE(FAILED) && !s->attempt->is_withdrawn &&
+           s->good_pass == s->pass;
+}
+
 bool stack_is_replacing(const struct view *v, const Swarm__V1__Service *s)
 {
     const Swarm__V1__StackMember *m = stack_member(v, s);

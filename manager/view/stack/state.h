@@ -23,6 +23,8 @@ enum stack_state stack_state(const Swarm__V1__Stack *s);
 const char *stack_state_name(enum stack_state state);
 /** stack_failure() - why the requested revision has failed. Borrowed; NULL if it has not, or works by now. */
 const Swarm__V1__StackFailure *stack_failure(const Swarm__V1__Stack *s);
+/** stack_changes_work() - true if the requested revision of @s has worked, and only another service keeps the stack failed. */
+bool stack_changes_work(const Swarm__V1__Stack *s);
 /** stack_is_replacing() - true if a deploy, withdrawal or rollback that has no result yet has replaced the tasks
  * of @s, or has created it with a route, or with the port of a service that it has removed. A first deploy replaces nothing.
  * A change of the stack's record never makes it true, but one of the service's StackMember does. */

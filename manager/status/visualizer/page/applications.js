@@ -40,7 +40,8 @@ function deploy(scene, stack, record) {
     done: ['', ''],
     withdrawing: ['mild', `Revision ${requested} has failed. Returning to revision ${now}.`],
     withdrawn: ['mild', `Revision ${requested} failed and was withdrawn ${ago(scene, stack.since)}.`],
-    failed: ['bad', `Revision ${requested} failed ${ago(scene, stack.since)}.`],
+    failed: ['bad', stack.worked ? `Revision ${stack.worked} works, but another service does not.`
+      : `Revision ${requested} failed ${ago(scene, stack.since)}.`],
   }[state] || ['busy', isCurrent && record?.State === 'paused' ? `Revision ${now} awaits its promotion.` : `${doing}, since ${time(stack.since)}.`];
   return text && h('div', `deploy ${tone}`, h('b', '', text),
     failure && h('p', '', [failure.Service, failure.Text].filter(Boolean).join(': ')), lines('Last lines', failure?.Output));

@@ -12,7 +12,7 @@
  *   routes?: import('./routes.js').Route[], routeCount?: number,
  *   volumes?: Volume[], canary?: number, iteration?: number, schedule?: string, succeeded?: number}} Service
  * @typedef {{key: number, name: string, state: string, since: number, revision?: number, time?: number,
- *   restores?: number, requested?: number}} Stack
+ *   restores?: number, requested?: number, worked?: number}} Stack
  * @typedef {{name?: string, node?: number, hostname?: string, lost?: number, state?: string, standby?: number}} Volume
  * @typedef {{key: number, id: string, service: number, slot?: number, node?: number, state: string,
  *   desired: string, image?: string, digest?: string, since: number, error?: string, exit?: number, cpus?: number,

@@ -448,6 +448,7 @@ static void no_failure_counts_while_a_new_dependency_does_not_listen(void **)
         crash(web);
         assert_int_equal(t.verdict.finding, STACK_PENDING);
     }
+    assert_int_equal(t.verdict.progress_ns, TEST_REAL_NS); /* its restarts are none */
     (void)after_ms(6000);
     for (int i = 0; i < 3; i++)
         crash(web);
