@@ -9,7 +9,7 @@ import yaml
 
 from helpers import snapshots
 from helpers.cli import swarm
-from helpers.lab import make_lab
+from helpers.lab import make_lab, wait_for
 from helpers.manual import Step, parse
 from helpers.manual_reader import Reader
 from helpers.own_names import TOP
@@ -101,6 +101,7 @@ def test_major_upgrade_keeps_the_rows_and_can_be_undone(tmp_path):
                 write(directory / step.text, merged(before[step.text], yaml.safe_load("\n".join(step.lines))), mounts)
             else:
                 reader.run(step)
+        wait_for("the result of step 3", lambda: lab.api("GET", "/stacks/book")["State"] == "done")
         sql("insert into guests (name) values ('Carol') returning id", "3")
         run("swarm service run book_dump")
         run("swarm volume restore book_data18")

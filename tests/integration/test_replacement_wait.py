@@ -49,6 +49,8 @@ class Site:
                    "volumes": ["data:/data"],
                    "deploy": {"replicas": 1, "labels": {"swarm.route": "web.test,port=80"},
                               "placement": {"constraints": ["node.hostname==node2"]},
+                              # The requests of three slow tries would overflow the listen queue of httpd, which has 9.
+                              "restart_policy": {"delay": "100ms"},
                               "update_config": {"order": "stop-first", "monitor": "100ms"}}}},
             "volumes": {"data": {}}})})
         swarm(self.lab, "deploy", *options, "site", cwd=self.folder, status=status)
