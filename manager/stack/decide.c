@@ -114,8 +114,10 @@ static void note_failure(struct stack_step *x, const struct stack_findings *foun
     char duration[SW_DURATION_MAX];
 
     sw_duration_format(a->patience_ns, duration);
-    if (f.finding == STACK_PENDING)
-        f.text = text = sw_asprintf("no progress for %s: %s", duration, found->text);
+    if (f.finding == STACK_PENDING) {
+        text = sw_asprintf("no progress for %s: %s", duration, found->text);
+        f.text = text;
+    }
     pb_free(*failure);
     *failure = new_failure(x->view, &f);
     (*failure)->hold = verdict->hold;
