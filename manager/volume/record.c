@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/view/predicates.h"
+#include "manager/view/stack/stack.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
@@ -208,6 +209,23 @@ uint64_t volume_slot_key(const Swarm__V1__ServiceSpec *spec, uint64_t slot)
     return volume_policy_spreads(spec) ? slot + mode_is_replicated_job(spec) : 0;
 }
 
+/* True if a user of @home has the name of @spec after another prefix, as shop_db has for store_db. This only chooses among
+ * homes that are otherwise equal, so that each service of a renamed project returns to its own. */
+static bool has_namesake(const Swarm__V1__VolumeCopy *home, const Swarm__V1__ServiceSpec *spec)
+{
+    const char *stack = stack_name_of(spec->annotations), *name = spec->annotations->name;
+    const char *own =
+        stack != nullptr && strncmp(name, stack, strlen(stack)) == 0 ? name + strlen(stack) : "";
+
+    for (size_t i = 0; *own == '_' && i < home->n_users; i++) {
+        const char *user = home->users[i]->service;
+
+        if (strlen(user) > strlen(own) && strcasecmp(user + strlen(user) - strlen(own), own) == 0)
+            return true;
+    }
+    return false;
+}
+
 Swarm__V1__VolumeCopy *volume_home_among(const Swarm__V1__Volume *record,
                                          const Swarm__V1__ServiceSpec *spec, uint64_t slot,
                                          const struct volume_node_filter *f)
@@ -233,8 +251,8 @@ Swarm__V1__VolumeCopy *volume_home_among(const Swarm__V1__Volume *record,
         /* A path of the host is another directory on each machine, so constraints may keep services apart. */
         if (!is_allowed && !is_own && (folder_is_name(record->name) || key != 0))
             continue;
-        rank =
-            1u + 8u * is_own + 4u * is_allowed + 2u * (home->has_data != 0) + (home->slot == key);
+        rank = 1u + 16u * is_own + 8u * is_allowed + 4u * (home->has_data != 0) +
+               2u * has_namesake(home, spec) + (home->slot == key);
         if (rank > best_rank) {
             best = home;
             best_rank = rank;
