@@ -5,6 +5,7 @@
 
 #include "common/base/strs.h"
 #include "common/rules/label.h"
+#include "manager/storage/claims/claims.h"
 #include "manager/view/each.h"
 #include "manager/view/label/list.h"
 #include "manager/volume/replicated/record.h"
@@ -43,15 +44,29 @@ static void owners_read(struct owners *o, const struct view *v)
     }
 }
 
+/* True if the stack @name has data of another one, which none of its tasks may have used. */
+static bool has_claimed_data(const struct view *v, const char *name)
+{
+    const Swarm__V1__StackClaims *all = claims_stored(v, name);
+
+    for (size_t i = 0; i < all->n_claims; i++) {
+        if (all->claims[i]->state != CLAIM_STATE(LEFT) &&
+            claim_data(v, all->claims[i], 0).node != 0)
+            return true;
+    }
+    return false;
+}
+
 /* @removed may be NULL. */
-static bool has_data(const struct owners *o, const char *name,
+static bool has_data(const struct view *v, const struct owners *o, const char *name,
                      const Swarm__V1__RemovedStack *removed)
 {
     for (size_t i = 0; removed != nullptr && i < removed->n_services; i++) {
         if (sw_strmap_get(&o->services, removed->services[i]) != nullptr)
             return true;
     }
-    return removed != nullptr && sw_strmap_get(&o->stacks, name) != nullptr;
+    return removed != nullptr &&
+           (sw_strmap_get(&o->stacks, name) != nullptr || has_claimed_data(v, name));
 }
 
 static const Swarm__V1__RemovedStack *payload_of(const struct view *v, const Swarm__V1__Resource *r)
@@ -94,7 +109,7 @@ void stack_removed_store(const struct view *v, const char *name, const Swarm__V1
     removed.services = services.v;
     removed.n_services = services.n;
     owners_read(&owners, v);
-    if (has_data(&owners, name, &removed))
+    if (has_data(v, &owners, name, &removed))
         resource_put(x, v, RESOURCE_STACK_REMOVED, name, &removed);
 }
 
@@ -107,7 +122,7 @@ const Swarm__V1__RemovedStack *stack_removed_find(const struct view *v, const ch
     if (removed == nullptr)
         return nullptr;
     owners_read(&owners, v);
-    return has_data(&owners, name, removed) ? removed : nullptr;
+    return has_data(v, &owners, name, removed) ? removed : nullptr;
 }
 
 void stack_removed_resume(const struct view *v, const char *name, Swarm__V1__Stack *s,
@@ -131,7 +146,7 @@ void stack_removed_collect(const struct view *v, size_t batch, struct txn *x)
     owners_read(&owners, v);
     resource_each(r, v, RESOURCE_STACK_REMOVED)
     {
-        if (txn_len(x) < batch && !has_data(&owners, r->name, payload_of(v, r)))
+        if (txn_len(x) < batch && !has_data(v, &owners, r->name, payload_of(v, r)))
             resource_delete(x, r);
     }
 }

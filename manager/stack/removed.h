@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * removed.h - what a removed stack remembers while its data exists. Pure.
  *
- * Its data is each volume or folder whose record has one of its services as a user, and each replicated volume with its
- * label. If a removed stack is stored, these functions read the records of all volumes. */
+ * Its data is each volume or folder whose record has one of its services as a user, each that it has claimed, and each
+ * replicated volume with its label. If a removed stack is stored, these functions read the records of all volumes. */
 #ifndef SWARM_MANAGER_STACK_REMOVED_H
 #define SWARM_MANAGER_STACK_REMOVED_H
 
