@@ -212,6 +212,15 @@ static void add_other_services(struct check_cluster *k)
     }
 }
 
+static bool has_refusals(const struct sw_strs *refusals, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (refusals[i].n > 0)
+            return true;
+    }
+    return false;
+}
+
 void data_refuse(const struct data_deploy *d, struct sw_strs *out)
 {
     static const struct data_facts unknown = {};
@@ -237,7 +246,9 @@ void data_refuse(const struct data_deploy *d, struct sw_strs *out)
         refuse_losses(&k);
         refuse_other_stacks_volumes(&k);
         refuse_other_stacks_folders(&k);
-        refuse_apart(&k);
+        /* Its remedies move or replace data at once, so it must be certain which volumes the services get. */
+        if (!has_refusals(out, d->n_specs))
+            refuse_apart(&k);
         place_imports(&k);
         if (d->copy != NULL)
             plan_copy(&k);

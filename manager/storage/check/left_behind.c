@@ -45,6 +45,8 @@ struct pairing {
     size_t n_places, n_known; /* those after the first @n_known are only possible */
     struct left *left;        /* of one owner */
     size_t n_left;
+    size_t n_of_others;     /* the losses that were found before those of @owner */
+    size_t n_before;        /* likewise before its pairs */
     const char *owner;      /* as in struct loss */
     bool is_unknown;        /* whether @owner is of this project */
     struct sw_strs sources; /* the keys of @mounted */
@@ -52,8 +54,6 @@ struct pairing {
     bool has_mounted;
     int64_t created_ns;    /* of the stack's oldest service; 0: it has none */
     struct sw_map running; /* the stacks that have a service */
-    struct sw_map
-        declined; /* the sources that the project has left under a later name than that of @owner */
 };
 
 static void pairing_fini(struct pairing *p)
@@ -64,7 +64,6 @@ static void pairing_fini(struct pairing *p)
     sw_free(p->left);
     sw_map_fini(&p->mounted);
     sw_map_fini(&p->running);
-    sw_map_fini(&p->declined);
     sw_strs_fini(&p->sources);
 }
 
@@ -87,9 +86,10 @@ static void add_place(struct pairing *p, const Swarm__V1__StackClaim *c, enum lo
         (struct place){ c, kind, least, name != nullptr ? sw_strdup(name) : nullptr, false };
 }
 
-static bool is_refused(const struct losses *all, const Swarm__V1__StackClaim *c)
+/* True if one of the first @n losses is about the place @c. */
+static bool is_refused(const struct losses *all, size_t n, const Swarm__V1__StackClaim *c)
 {
-    for (size_t i = 0; i < all->n; i++) {
+    for (size_t i = 0; i < n; i++) {
         const struct loss *l = &all->v[i];
 
         /* One path can continue with only one of the data, so the others are offered afterwards. */
@@ -121,26 +121,23 @@ static void find_places(struct pairing *p)
 
     for (size_t i = 0; i < all->now->n_claims; i++) {
         const Swarm__V1__StackClaim *c = all->now->claims[i];
-        const bool stays = c->state == CLAIM_STATE(MOUNTED) &&
-                           sw_strmap_get(&all->services, c->service) != nullptr;
 
-        if (c->state != CLAIM_STATE(LEFT))
-            sw_strmap_set(stays ? &kept : &seen, c->source, p);
+        if (c->state != CLAIM_STATE(LEFT) && sw_strmap_get(&all->services, c->service) != nullptr)
+            sw_strmap_set(&kept, c->source, p);
     }
     for (size_t i = 0; i < all->next->n_claims; i++) {
         const Swarm__V1__StackClaim *c = all->next->claims[i];
         const struct check_service *s = sw_strmap_get(&all->services, c->service);
-        bool is_kept, is_older;
+        const bool is_kept = sw_strmap_get(&kept, c->source) != nullptr;
+        bool is_older;
 
-        if (!s->is_examined || sw_strmap_get(&seen, c->source) != nullptr)
-            continue;
-        is_kept = sw_strmap_get(&kept, c->source) != nullptr;
-        if (is_kept && s->stored != nullptr)
+        if (!s->is_examined || sw_strmap_get(&seen, c->source) != nullptr ||
+            (is_kept && (s->stored != nullptr || claims_find(all->now, c->service, c->source,
+                                                             CLAIM_STATE(ORPHANED)) != nullptr)))
             continue;
         sw_strmap_set(&seen, c->source, p);
-        is_older = !is_kept && was_left(p, all->now, c->source);
-        if (is_refused(all, c) ||
-            (!is_older && losses_has_files(all, c, check_first_slot(s->spec))))
+        is_older = was_left(p, all->now, c->source) && !claims_have_source(all->now, c->source);
+        if (!is_older && losses_has_files(all, c, check_first_slot(s->spec)))
             continue;
         /* A directory of configuration files is not meant for just any data. */
         add_place(p, c, is_older ? LOSS_OLDER : LOSS_EMPTY,
@@ -157,10 +154,9 @@ static void add_older_places(struct pairing *p, const Swarm__V1__StackClaims *it
     for (size_t i = 0; i < next->n_claims; i++) {
         const Swarm__V1__StackClaim *c = next->claims[i];
 
-        if (was_left(p, its, c->source) && !is_refused(p->all, c) &&
+        if (was_left(p, its, c->source) &&
             claims_find(next, nullptr, c->source, CLAIM_STATE(MOUNTED)) == c &&
-            claims_find(its, nullptr, c->source, CLAIM_STATE(ORPHANED)) == nullptr &&
-            claims_find(its, nullptr, c->source, CLAIM_STATE(MOUNTED)) == nullptr)
+            !claims_have_source(its, c->source))
             add_place(p, c, LOSS_OLDER, MATCH_NOTHING);
     }
 }
@@ -251,13 +247,6 @@ static const char *name_in_file(const char *stack, const Swarm__V1__StackClaims 
     return claims_own_part(stack, c->source);
 }
 
-/* For data that is not of this stack. */
-static bool is_declined(const struct pairing *p, const char *source)
-{
-    return claims_find(p->all->now, nullptr, source, CLAIM_STATE(LEFT)) != nullptr ||
-           sw_strmap_get(&p->declined, source) != nullptr;
-}
-
 static void add_left(struct pairing *p, const Swarm__V1__StackClaims *claims,
                      const Swarm__V1__StackClaim *c, enum match least, const char *name)
 {
@@ -269,7 +258,7 @@ static void add_left(struct pairing *p, const Swarm__V1__StackClaims *claims,
             : claim_data(p->view, alias_has_source(claims, c->source) ? &of_anybody : c, 0);
 
     if (data.node == 0 || stays_mounted(p, c->source) ||
-        (p->owner != nullptr && is_declined(p, c->source)))
+        (p->owner != nullptr && losses_is_declined(p->all, c->source)))
         return;
     for (size_t i = 0; i < p->all->n + p->n_left; i++) {
         const Swarm__V1__StackClaim *other =
@@ -301,7 +290,8 @@ static void pair_all_with(struct pairing *p, enum match match)
         for (size_t i = 0; !l->is_paired && match >= l->least && i < p->n_places; i++) {
             struct place *to = &p->places[i];
 
-            if (to->is_paired || match < to->least || match_of(p, l, to) != match)
+            if (to->is_paired || match < to->least || match_of(p, l, to) != match ||
+                is_refused(p->all, p->n_before, to->claim))
                 continue;
             l->is_paired = to->is_paired = true;
             losses_add(p->all, (struct loss){
@@ -320,8 +310,9 @@ static void pair_all_with(struct pairing *p, enum match match)
 /* @required: without a pair that has this much in common, the data is that of another project. */
 static void pair(struct pairing *p, enum match required)
 {
-    const size_t n = p->all->n;
+    const size_t n = p->n_of_others;
 
+    p->n_before = p->all->n;
     for (int match = MATCH_NAME; match >= MATCH_NOTHING; match--) {
         if (match >= (int)required || p->all->n > n)
             pair_all_with(p, (enum match)match);
@@ -341,6 +332,7 @@ static void pair(struct pairing *p, enum match required)
     for (size_t i = 0; i < p->n_places; i++)
         p->places[i].is_paired = false;
     p->n_left = 0;
+    p->n_of_others = p->all->n;
 }
 
 /* ---- the owners ------------------------------------------------------------------------------ */
@@ -383,50 +375,6 @@ static bool is_new_since(const struct pairing *p, uint64_t removed_ns)
     return d->copy == nullptr && !now->is_copy &&
            (p->created_ns == 0 ||
             (d->scope == DATA_DEPLOY_REQUEST && p->created_ns >= (int64_t)removed_ns));
-}
-
-/* Completes @l with what its service would find in place of the data. Return: false if that is no loss. */
-static bool find_loss(const struct pairing *p, const Swarm__V1__StackClaims *its, struct loss *l)
-{
-    const Swarm__V1__ServiceSpec *spec = l->service->spec;
-    const Swarm__V1__Mount at = { .target = l->claim->target };
-    const Swarm__V1__Mount *m = source_mount_at(spec, l->target);
-    const Swarm__V1__StackClaim *place =
-        losses_claim_at(p->all->next, spec->annotations->name, l->target);
-
-    if (place == nullptr) {
-        l->kind = LOSS_NOTHING;
-        return m == nullptr && volume_policy_follows(spec) &&
-               folder_mount_is_data(spec->annotations, &at);
-    }
-    l->kind = losses_has_files(p->all, place, l->data.slot) ? LOSS_OLDER : LOSS_EMPTY;
-    l->source = place->source;
-    /* The new stack lacks the aliases of the removed one, so the same files can now mean what the service had left. */
-    return strcmp(place->source, l->claim->source) != 0 &&
-           (l->kind == LOSS_EMPTY || alias_has_source(its, l->claim->source) ||
-            claims_find(its, l->claim->service, place->source, CLAIM_STATE(LEFT)) != nullptr);
-}
-
-/* A service stays when its project is renamed. This finds the losses in which no data and empty place are a pair. */
-static void check_same_services(struct pairing *p, const char *stack,
-                                const Swarm__V1__StackClaims *its)
-{
-    struct losses *all = p->all;
-
-    for (size_t i = 0; i < its->n_claims; i++) {
-        const Swarm__V1__StackClaim *c = its->claims[i];
-        const char *part = claims_own_part(stack, c->service);
-        SW_CLEANUP(sw_free_ptr)
-        char *name = sw_asprintf("%s%s", all->stack, part != nullptr ? part : "");
-        struct loss l = { .service = sw_strmap_get(&all->services, name),
-                          .target = c->target,
-                          .claim = c,
-                          .stack = stack };
-
-        if (l.service != nullptr && c->state != CLAIM_STATE(LEFT) && !is_declined(p, c->source) &&
-            (l.data = claim_data(p->view, c, 0)).node != 0 && find_loss(p, its, &l))
-            losses_add(all, l);
-    }
 }
 
 /* Return: a secret of the deploy that does not exist yet, and has the name of one that @stack has generated; or NULL. */
@@ -494,7 +442,7 @@ static void note_declined(struct pairing *p, const Swarm__V1__StackClaims *its)
 {
     for (size_t i = 0; i < its->n_claims; i++) {
         if (*its->claims[i]->service == '\0')
-            sw_strmap_set(&p->declined, its->claims[i]->source, p);
+            sw_strmap_set(&p->all->declined, its->claims[i]->source, p);
     }
 }
 
@@ -521,8 +469,6 @@ static void pair_removed_stack(struct pairing *p, const char *stack)
                      name_in_file(stack, its, its->claims[i]));
     }
     pair(p, project == DATA_PROJECT_SAME ? MATCH_NOTHING : MATCH_NAME);
-    if (p->all->n == n && project == DATA_PROJECT_SAME)
-        check_same_services(p, stack, its);
     /* Continuing with any of its data takes the secrets along. */
     if (p->all->n == n && project != DATA_PROJECT_OTHER)
         check_secrets(p, stack, its);
@@ -686,7 +632,8 @@ static void pair_unclaimed(struct pairing *p)
 
 void losses_find_left_behind(struct losses *all)
 {
-    SW_CLEANUP(pairing_fini) struct pairing p = { .all = all, .view = all->k->view };
+    SW_CLEANUP(pairing_fini)
+    struct pairing p = { .all = all, .view = all->k->view, .n_of_others = all->n };
 
     find_places(&p);
     view_each_service(s, p.view)

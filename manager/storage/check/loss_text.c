@@ -65,6 +65,9 @@ static void put_place(struct sw_buf *out, const struct loss *l)
     else if (l->kind == LOSS_NESTED)
         sw_buf_printf(out, "would start with %s %s at %s, which has the files of another path",
                       folder_noun(name), name, l->target);
+    else if (l->kind == LOSS_OTHER)
+        sw_buf_printf(out, "would start with the other data in %s %s at %s", folder_noun(name),
+                      name, l->target);
     else if (l->kind == LOSS_OLDER)
         sw_buf_printf(out, "would return to the older data in %s %s at %s", folder_noun(name), name,
                       l->target);
@@ -101,38 +104,48 @@ static void put_cause(struct sw_buf *out, const struct view *v, const struct los
 
 /* ---- the commands of a stack ----------------------------------------------------------------- */
 
-/* True if another service of the deploy gets the place of @l too. The older data may be its own. */
-static bool has_other_service(const struct losses *all, const struct loss *l)
+/* True if the place of @l is in another loss too, which has other data. */
+static bool has_other_data(const struct losses *all, const struct loss *l)
 {
-    for (size_t i = 0; i < all->next->n_claims; i++) {
-        if (strcmp(all->next->claims[i]->source, l->source) == 0 &&
-            strcmp(all->next->claims[i]->service, service_of(l)) != 0)
+    for (const struct loss *other = all->v; other < all->v + all->n; other++) {
+        if (other->source != nullptr && strcmp(other->source, l->source) == 0 &&
+            strcmp(other->claim->source, l->claim->source) != 0)
             return true;
     }
     return false;
 }
 
-/* The PLACE of "stack claim", for sw_free(). A bare name, such as shop_rows, applies to all services. The form
- * SERVICE:NAME:PATH is used instead with @is_for_one, if other services are to keep the present meaning of the name, and in a
- * rollback, whose names may already be the result of an alias. */
+/* The PLACE of "stack claim", for sw_free(). A bare name, such as shop_rows, applies to all services and paths, so it is
+ * offered only for a new, empty place that has no other meaning. A rollback has names that may be the result of an alias.
+ * Otherwise, and with @is_for_one, it is SERVICE:NAME:PATH. */
 static char *place_word(const struct losses *all, const struct loss *l, bool is_for_one)
 {
     SW_CLEANUP(sw_free_ptr) char *name = losses_declared_name(all, l->service, l->target);
 
-    if (*name != '\0' && !is_for_one && !all->k->deploy->is_rollback &&
-        !alias_has_source(all->now, name) &&
-        (l->kind != LOSS_OLDER || (l->stack == nullptr && !has_other_service(all, l))) &&
+    if (*name != '\0' && !is_for_one && l->kind == LOSS_EMPTY && !all->k->deploy->is_rollback &&
+        !alias_has_source(all->now, name) && !has_other_data(all, l) &&
         alias_find(all->now, service_of(l), l->target, name) == nullptr &&
-        claims_find(all->now, nullptr, l->source, CLAIM_STATE(MOUNTED)) == nullptr)
+        !claims_have_source(all->now, l->source))
         return sw_steal(name);
     return sw_asprintf("%s:%s%s%s", service_of(l), name, *name != '\0' ? ":" : "", l->target);
 }
 
-/* What "stack release" names, for sw_free(). A service that has the data at several paths leaves it only at one. */
+/* Return: the claim with which the service of @l has the data in the next revision, at any path; or NULL. */
+static const Swarm__V1__StackClaim *kept_claim(const struct losses *all, const struct loss *l)
+{
+    return l->has_no_place
+               ? nullptr
+               : claims_find(all->next, service_of(l), l->claim->source, CLAIM_STATE(MOUNTED));
+}
+
+/* What "stack release" names, for sw_free(). A service that has the data at several paths leaves it only at one. The path
+ * also spares the aliases through which the service is to have the data elsewhere. */
 static char *release_word(const struct losses *all, const struct loss *l)
 {
     size_t n_paths = 0;
 
+    if (kept_claim(all, l) != nullptr && alias_has_source(all->now, l->claim->source))
+        return sw_asprintf("%s:%s:%s", l->claim->service, l->claim->source, l->target);
     if (!is_own(l) && !(l->is_of_successor && l->stack == nullptr))
         return sw_strdup(l->claim->source);
     for (size_t i = 0; i < all->now->n_claims; i++) {
@@ -142,7 +155,7 @@ static char *release_word(const struct losses *all, const struct loss *l)
                    strcmp(c->source, l->claim->source) == 0;
     }
     return sw_asprintf("%s:%s%s%s", l->claim->service, l->claim->source, n_paths > 1 ? ":" : "",
-                       n_paths > 1 ? l->claim->target : "");
+                       n_paths > 1 ? l->target : "");
 }
 
 static bool can_pass(const struct losses *all, const struct loss *l)
@@ -303,6 +316,20 @@ static void put_empty_start_without_stack(struct sw_buf *out, const struct losse
 
 /* ---- the refusals ---------------------------------------------------------------------------- */
 
+/* True if a service already has the place of @l under the name @declared, which must then keep its meaning. */
+static bool is_name_in_use(const struct losses *all, const struct loss *l, const char *declared)
+{
+    for (size_t i = 0; i < all->now->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = all->now->claims[i];
+        const struct check_service *s = sw_strmap_get(&all->services, c->service);
+
+        if (s != nullptr && c->state != CLAIM_STATE(LEFT) && strcmp(c->source, l->source) == 0 &&
+            losses_declares(all, s, declared))
+            return true;
+    }
+    return false;
+}
+
 static void refuse_taken(const struct losses *all, const struct loss *l)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -329,7 +356,10 @@ static void refuse_taken(const struct losses *all, const struct loss *l)
     check_put_word(&text, place);
     sw_buf_printf(&text, "\n  To start empty, run: swarm stack claim %s", all->stack);
     check_put_word(&text, own);
-    check_put_word(&text, *declared != '\0' && !all->k->deploy->is_rollback ? declared : place);
+    check_put_word(&text, *declared != '\0' && !all->k->deploy->is_rollback &&
+                                  !is_name_in_use(all, l, declared)
+                              ? declared
+                              : place);
     check_refuse(l->service, sw_strdup(sw_buf_str(&text)));
 }
 
@@ -337,11 +367,12 @@ static void refuse_taken(const struct losses *all, const struct loss *l)
 static void put_release_condition(struct sw_buf *out, const struct losses *all,
                                   const struct loss *l)
 {
-    const Swarm__V1__StackClaim *moved =
-        claims_find(all->next, service_of(l), l->claim->source, CLAIM_STATE(MOUNTED));
+    const Swarm__V1__StackClaim *moved = kept_claim(all, l);
 
     if (l->kind == LOSS_OLDER)
         sw_buf_puts(out, " except for that older data");
+    else if (l->kind == LOSS_OTHER)
+        sw_buf_puts(out, " except for that other data");
     else if (l->kind == LOSS_NESTED)
         sw_buf_puts(out, " except for those files");
     else if (l->kind == LOSS_HIDDEN)

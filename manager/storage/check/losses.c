@@ -18,6 +18,7 @@
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/project.h"
+#include "manager/volume/rename.h"
 #include "proto/data_mount.h"
 #include "proto/pb.h"
 
@@ -29,6 +30,7 @@ static void losses_fini(struct losses *all)
     pb_free(all->next);
     pb_free(all->more);
     sw_map_fini(&all->services);
+    sw_map_fini(&all->declined);
     sw_free(all->v);
 }
 
@@ -38,6 +40,12 @@ void losses_add(struct losses *all, struct loss l)
         return;
     sw_array_grow(all->v, all->n, 1);
     all->v[all->n++] = l;
+}
+
+bool losses_is_declined(const struct losses *all, const char *source)
+{
+    return claims_find(all->now, nullptr, source, CLAIM_STATE(LEFT)) != nullptr ||
+           sw_strmap_get(&all->declined, source) != nullptr;
 }
 
 bool losses_has_files(const struct losses *all, const Swarm__V1__StackClaim *place, uint64_t slot)
@@ -97,6 +105,19 @@ char *losses_declared_name(const struct losses *all, const struct check_service 
     return name != nullptr ? name : sw_strdup("");
 }
 
+bool losses_declares(const struct losses *all, const struct check_service *s, const char *name)
+{
+    const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+
+    for (size_t i = 0; *name != '\0' && i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
+        SW_CLEANUP(sw_free_ptr) char *its = losses_declared_name(all, s, c->mounts[i]->target);
+
+        if (strcmp(its, name) == 0)
+            return true;
+    }
+    return false;
+}
+
 const Swarm__V1__StackClaim *losses_claim_at(const Swarm__V1__StackClaims *claims,
                                              const char *service, const char *target)
 {
@@ -126,9 +147,7 @@ static bool is_left_by_all(const Swarm__V1__StackClaims *now, const char *source
 {
     const Swarm__V1__StackClaim *left = claims_find(now, nullptr, source, CLAIM_STATE(LEFT));
 
-    return left != nullptr && *left->service != '\0' &&
-           claims_find(now, nullptr, source, CLAIM_STATE(MOUNTED)) == nullptr &&
-           claims_find(now, nullptr, source, CLAIM_STATE(ORPHANED)) == nullptr;
+    return left != nullptr && *left->service != '\0' && !claims_have_source(now, source);
 }
 
 /* @service: the name that @s has in all->now. The users of a home also show what a service had before its stack had claims. */
@@ -194,6 +213,23 @@ static bool is_nested_with(const struct losses *all, const Swarm__V1__StackClaim
     return false;
 }
 
+/* A switch to other existing data is accepted, because the file says so. But the same file can mean other data for a service
+ * or a stack with another name, because a decision stays with the name. And a relative mount keeps a former bind mount only
+ * while its service exists. Return: true if the file may not have changed where @s gets @place in place of @c. */
+static bool may_be_same_in_file(const struct losses *all, const struct check_service *s,
+                                const Swarm__V1__StackClaim *c, const Swarm__V1__StackClaim *place)
+{
+    const Swarm__V1__StackClaims *own = claims_stored(all->k->view, all->stack);
+    const bool is_of_stack = claims_have_source(all->now, place->source);
+
+    if (is_of_stack && c->state == CLAIM_STATE(ORPHANED) && folder_is_name(c->source) &&
+        place->mount != nullptr && volume_mount_is_of_project(place->mount))
+        return true;
+    return strcmp(c->service, s->spec->annotations->name) != 0 &&
+           (alias_has_source(own, place->source) ||
+            (is_of_stack && alias_has_source(all->now, c->source)));
+}
+
 static void compare_slots(struct losses *all, struct loss l, const Swarm__V1__StackClaim *place)
 {
     const struct view *v = all->k->view;
@@ -219,11 +255,14 @@ static void compare_slots(struct losses *all, struct loss l, const Swarm__V1__St
                      ? LOSS_OLDER
                  : is_nested_with(all, l.claim, place->source) ? LOSS_NESTED
                                                                : LOSS_EMPTY;
-        if (l.kind != LOSS_EMPTY || !losses_has_files(all, place, l.data.slot)) {
-            l.source = place->source;
-            losses_add(all, l);
-            return;
+        if (l.kind == LOSS_EMPTY && losses_has_files(all, place, l.data.slot)) {
+            if (!may_be_same_in_file(all, l.service, l.claim, place))
+                continue;
+            l.kind = LOSS_OTHER;
         }
+        l.source = place->source;
+        losses_add(all, l);
+        return;
     }
 }
 
@@ -297,7 +336,7 @@ static bool is_switched_above(struct losses *all, const struct check_service *s,
     name = source_in_slot(place->source, check_first_slot(s->spec));
     return strcmp(place->source, c->source) != 0 &&
            losses_claim_at(all->now, c->service, above->target) == nullptr &&
-           source_exists(all->k->view, name) &&
+           source_exists(all->k->view, name) && !may_be_same_in_file(all, s, c, place) &&
            !has_left(all, s, c->service, above->target, place->source, name);
 }
 
@@ -332,33 +371,32 @@ static void check_new_volumes(struct losses *all, struct loss l)
     }
 }
 
-/* The path of a VOLUME that an earlier image had is remembered, but nothing is mounted there unless it was written. */
-static bool is_unmounted(const struct losses *all, const Swarm__V1__StackClaim *c)
+/* The path of a VOLUME that an earlier image had is remembered, but only a slot that has written there gets the mount.
+ * Return: true if @slot had no mount at the path of @c. Without a task to tell, @s shows whether it has such a VOLUME. */
+static bool is_unmounted(const struct losses *all, const struct check_service *s,
+                         const Swarm__V1__StackClaim *c, uint64_t slot)
 {
-    const struct view_service *s = view_service_by_name(all->k->view, c->service);
-    bool has_report = false;
+    const struct view_service *had = view_service_by_name(all->k->view, c->service);
+    const struct claim_data data = claim_data(all->k->view, c, slot);
 
-    if (s == nullptr || source_mount_at(s->s->spec, c->target) != nullptr ||
-        claim_data(all->k->view, c, 0).node != 0)
+    if (c->mount != nullptr || (data.node != 0 && data.slot == slot) ||
+        (had != nullptr && source_mount_at(had->s->spec, c->target) != nullptr))
         return false;
-    sw_list_each(l, &s->tasks)
+    if (had == nullptr)
+        return s->facts->knows_image && !has_image_volume(s, c->target) &&
+               source_mount_at(s->facts->declared != nullptr ? s->facts->declared : s->spec,
+                               c->target) == nullptr;
+    service_each_task(t, had)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
-        const Swarm__V1__TaskData *data = t->status != nullptr ? t->status->data : nullptr;
-
-        if (!task_is_live(t) || status_state(t) != SWARM__V1__TASK_STATE__TASK_RUNNING)
-            continue;
-        has_report = true;
-        for (size_t i = 0; data != nullptr && i < data->n_image_volumes; i++) {
-            if (sw_container_path_equal(data->image_volumes[i], c->target))
-                return false;
-        }
+        if (t->t->slot == slot && task_is_live(t->t) &&
+            status_state(t->t) == SWARM__V1__TASK_STATE__TASK_RUNNING)
+            return !local_volume_is_of_image(t->t, c->target);
     }
-    return has_report;
+    return !has_image_volume(s, c->target);
 }
 
-/* Return: the present claim of @service whose mount has the files at @path; or NULL. */
-static const Swarm__V1__StackClaim *claim_above(const struct losses *all, const char *service,
+/* Return: the claim whose mount has had the files at @path in the slot of @l; or NULL. */
+static const Swarm__V1__StackClaim *claim_above(const struct losses *all, const struct loss *l,
                                                 const char *path)
 {
     const Swarm__V1__StackClaim *found = nullptr;
@@ -366,13 +404,42 @@ static const Swarm__V1__StackClaim *claim_above(const struct losses *all, const 
     for (size_t i = 0; i < all->now->n_claims; i++) {
         const Swarm__V1__StackClaim *c = all->now->claims[i];
 
-        if (c->state != CLAIM_STATE(LEFT) && strcmp(c->service, service) == 0 &&
+        if (c->state != CLAIM_STATE(LEFT) && strcmp(c->service, l->claim->service) == 0 &&
             sw_container_path_contains(c->target, path) &&
             (found == nullptr || sw_container_path_contains(found->target, c->target)) &&
-            !is_unmounted(all, c))
+            !is_unmounted(all, l->service, c, l->data.slot))
             found = c;
     }
     return found;
+}
+
+/* True if @place would hide data of @l in any slot. That is then set in @l. */
+static bool hides_data(const struct losses *all, struct loss *l, const Swarm__V1__StackClaim *place)
+{
+    const struct check_service *s = l->service;
+    const uint64_t last = strstr(l->claim->source, SOURCE_SLOT) != nullptr
+                              ? SOURCE_SLOTS_MAX
+                              : check_last_slot(s->spec);
+    /* The VOLUME of an earlier image is mounted only in the slots that have written to it. */
+    const bool is_kept = source_mount_at(s->spec, place->target) == nullptr &&
+                         !has_image_volume(s, place->target) &&
+                         (s->stored == nullptr || s->facts->knows_image);
+
+    for (uint64_t slot = check_first_slot(s->spec);
+         slot <= last && (l->data = claim_data(all->k->view, l->claim, slot)).node != 0;
+         slot = l->data.slot + 1) {
+        SW_CLEANUP(sw_free_ptr) char *name = source_in_slot(place->source, l->data.slot);
+
+        if (claim_above(all, l, place->target) != l->claim)
+            continue;
+        if (!losses_has_files(all, place, l->data.slot)
+                ? !is_kept
+                : strcmp(place->source, l->claim->source) == 0 ||
+                      may_be_same_in_file(all, s, l->claim, place) ||
+                      has_left(all, s, l->claim->service, place->target, place->source, name))
+            return true;
+    }
+    return false;
 }
 
 /* Return: true if it has added a loss, because @path is a new place for data inside that of @l. */
@@ -382,26 +449,25 @@ static bool check_place_inside(struct losses *all, struct loss l, const char *pa
     const Swarm__V1__Mount *m = source_mount_at(s->spec, path);
     const size_t n = all->more->n_claims;
     const Swarm__V1__StackClaim *place;
-    SW_CLEANUP(sw_free_ptr) char *name = nullptr;
 
     if (!sw_container_path_contains(l.target, path) || sw_container_path_equal(l.target, path) ||
-        claim_above(all, l.claim->service, path) != l.claim || losses_has_project_files(s, m) ||
+        losses_has_project_files(s, m) ||
         (s->stored != nullptr &&
          (m != nullptr ? source_mount_at(s->stored->s->spec, path) != nullptr
                        : check_has_same_image(s->spec, s->stored->s->spec))))
         return false;
-    claims_add_path(all->more, all->k->view, s->spec, path);
-    l.data = claim_data(all->k->view, l.claim, 0);
-    if (all->more->n_claims == n || l.data.node == 0)
-        return false;
-    place = all->more->claims[n];
+    place = losses_claim_at(all->more, s->spec->annotations->name, path);
+    if (place == nullptr) {
+        claims_add_path(all->more, all->k->view, s->spec, path);
+        if (all->more->n_claims == n)
+            return false;
+        place = all->more->claims[n];
+    }
     /* As for an upload, it is a directory of the same volume. */
     if (m != nullptr && l.claim->mount != nullptr && strcmp(place->source, l.claim->source) == 0 &&
         strcmp(m->volume_subpath, l.claim->mount->volume_subpath) != 0)
         return false;
-    name = source_in_slot(place->source, SW_MAX(l.data.slot, check_first_slot(s->spec)));
-    if (losses_has_files(all, place, SW_MAX(l.data.slot, check_first_slot(s->spec))) &&
-        !has_left(all, s, l.claim->service, path, place->source, name))
+    if (!hides_data(all, &l, place))
         return false;
     l.kind = LOSS_HIDDEN;
     l.target = path;
@@ -441,14 +507,19 @@ void losses_check_claim(struct losses *all, const struct check_service *s,
     const Swarm__V1__StackClaim *place;
     struct loss l = { .service = s, .target = c->target, .claim = c };
     const size_t n = all->n;
+    bool has_place;
 
     if (c->is_released || !volume_policy_follows(s->spec) ||
         !folder_mount_is_data(s->spec->annotations, &at))
         return;
-    if (m == nullptr && !keeps_without_mount(all, s, c) &&
-        (is_in_mount_above(s, c) || is_switched_above(all, s, c)))
+    /* Under another name, a VOLUME of the image is a new place. */
+    has_place = m != nullptr ? m->type != SWARM__V1__MOUNT__TYPE__TMPFS
+                             : keeps_without_mount(all, s, c) ||
+                                   (strcmp(c->service, s->spec->annotations->name) != 0 &&
+                                    has_image_volume(s, c->target));
+    if (m == nullptr && !has_place && (is_in_mount_above(s, c) || is_switched_above(all, s, c)))
         return;
-    if (m != nullptr ? m->type == SWARM__V1__MOUNT__TYPE__TMPFS : !keeps_without_mount(all, s, c)) {
+    if (!has_place) {
         l.kind = LOSS_NOTHING;
         l.data = claim_data(all->k->view, c, 0);
         /* Outside a stack there is no file that could have lost a line: the user has typed --mount-rm. */
@@ -473,13 +544,10 @@ static const Swarm__V1__StackClaim *find_rival(const struct losses *all,
 
     for (size_t i = 0; alias_has_source(all->now, place->source) && i < all->next->n_claims; i++) {
         const Swarm__V1__StackClaim *c = all->next->claims[i];
-        SW_CLEANUP(sw_free_ptr) char *its = nullptr;
 
-        if (strcmp(c->source, place->source) != 0 || strcmp(c->service, place->service) == 0 ||
-            claims_find(all->now, c->service, c->source, CLAIM_STATE(MOUNTED)) == nullptr)
-            continue;
-        its = losses_declared_name(all, sw_strmap_get(&all->services, c->service), c->target);
-        if (strcmp(its, name) != 0 || *name == '\0')
+        if (strcmp(c->source, place->source) == 0 && strcmp(c->service, place->service) != 0 &&
+            claims_find(all->now, c->service, c->source, CLAIM_STATE(MOUNTED)) != nullptr &&
+            !losses_declares(all, sw_strmap_get(&all->services, c->service), name))
             return c;
     }
     /* What a service outside the deploy calls its data is not known. But no two have the same slot volume by chance. */
@@ -508,8 +576,7 @@ static const Swarm__V1__StackClaim *find_former_owner(const struct losses *all,
         folder_mount_use(s->spec->annotations, m) == SW_MOUNT_SHARED ||
         (!folder_is_name(place->source) && check_stack_of_mount(m) == nullptr) ||
         claims_own_part(all->stack, place->source) != nullptr ||
-        claims_find(all->now, nullptr, place->source, CLAIM_STATE(MOUNTED)) != nullptr ||
-        claims_find(all->now, nullptr, place->source, CLAIM_STATE(ORPHANED)) != nullptr ||
+        claims_have_source(all->now, place->source) ||
         claims_find(all->now, nullptr, place->source, CLAIM_STATE(LEFT)) != nullptr ||
         alias_has_source(all->now, place->source))
         return nullptr;
@@ -534,6 +601,21 @@ static const Swarm__V1__StackClaim *find_former_owner(const struct losses *all,
     return nullptr;
 }
 
+/* True if a service that is not in the deploy has the source of @place at its path, as after a rename. */
+static bool takes_place_of_another(const struct losses *all, const Swarm__V1__StackClaim *place)
+{
+    for (size_t i = 0; i < all->now->n_claims; i++) {
+        const Swarm__V1__StackClaim *c = all->now->claims[i];
+        const struct view_service *s = view_service_by_name(all->k->view, c->service);
+
+        if (c->state == CLAIM_STATE(MOUNTED) && strcmp(c->source, place->source) == 0 &&
+            sw_container_path_equal(c->target, place->target) && s != nullptr &&
+            rename_is_dropped(all->k->view, all->k->deploy->dropped, s->o->key))
+            return true;
+    }
+    return false;
+}
+
 /* After data2 has become another name for data, a new volume "data" may be meant to be that one, or not. */
 static void check_new_place(struct losses *all, const Swarm__V1__StackClaim *place)
 {
@@ -544,7 +626,8 @@ static void check_new_place(struct losses *all, const Swarm__V1__StackClaim *pla
     const char *stack = nullptr;
 
     if (!s->is_examined ||
-        claims_find(all->now, place->service, place->source, CLAIM_STATE(MOUNTED)) != nullptr)
+        claims_find(all->now, place->service, place->source, CLAIM_STATE(MOUNTED)) != nullptr ||
+        (s->stored == nullptr && takes_place_of_another(all, place)))
         return;
     name = losses_declared_name(all, s, place->target);
     chosen = alias_find(all->now, place->service, place->target, name);

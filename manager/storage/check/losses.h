@@ -15,11 +15,12 @@ enum loss_kind : uint8_t {
     LOSS_POSSIBLE, /* likewise, if the image, which is not known, has a VOLUME there */
     LOSS_NOTHING,  /* nothing that keeps data is mounted there */
     LOSS_OLDER,    /* it has data that was left before */
-    LOSS_NESTED,   /* the service has had it above or below that path, so it has other files */
-    LOSS_SUBPATH,  /* it is another path of the project, in the same volume */
-    LOSS_COVERED,  /* it is a new VOLUME above the data */
-    LOSS_HIDDEN,   /* it is a new mount or VOLUME inside the data, where files may be */
-    LOSS_SECRET,   /* it has the data, but not a generated secret with which that was written */
+    LOSS_OTHER,  /* it has other data of the stack, although the file may name the same as before */
+    LOSS_NESTED, /* the service has had it above or below that path, so it has other files */
+    LOSS_SUBPATH, /* it is another path of the project, in the same volume */
+    LOSS_COVERED, /* it is a new VOLUME above the data */
+    LOSS_HIDDEN,  /* it is a new mount or VOLUME inside the data, where files may be */
+    LOSS_SECRET,  /* it has the data, but not a generated secret with which that was written */
     LOSS_TAKEN, /* it has the data, but another service has that under another name, or another stack has left it */
 };
 
@@ -45,12 +46,15 @@ struct losses {
     Swarm__V1__StackClaims *now, *next; /* owned; @next has only the services of the deploy */
     Swarm__V1__StackClaims *more;       /* owned: other claims to which @v refers */
     struct sw_map services;             /* name -> struct check_service, of the deploy */
+    struct sw_map declined; /* the sources that a removed stack of the project has declined */
     struct loss *v;
     size_t n;
 };
 
 /** losses_add() - append @l, unless there are more than can be printed. */
 void losses_add(struct losses *all, struct loss l);
+/** losses_is_declined() - true if the user has chosen to leave @source, which is data of a removed stack. */
+bool losses_is_declined(const struct losses *all, const char *source);
 /** losses_has_files() - true if the source of @place has data in @slot, or a user has prepared it. */
 bool losses_has_files(const struct losses *all, const Swarm__V1__StackClaim *place, uint64_t slot);
 /** losses_claim_at() - the claim of @service at @target that is not left. Borrowed; or NULL. */
@@ -65,6 +69,8 @@ bool losses_is_mounted_by(const struct view *v, const Swarm__V1__ServiceSpec *sp
  * Release it with sw_free(). */
 char *losses_declared_name(const struct losses *all, const struct check_service *s,
                            const char *target);
+/** losses_declares() - true if that is @name, which is not "", at any path. */
+bool losses_declares(const struct losses *all, const struct check_service *s, const char *name);
 
 /** losses_check_claim() - add the loss, if any, that the service of @c in all->now has if @s takes its place. */
 void losses_check_claim(struct losses *all, const struct check_service *s,

@@ -181,6 +181,16 @@ static bool constraints_allow(const void *arg, uint64_t node)
     return volume_drain_allows(c->task, view_node_msg(view_node(c->view, node)));
 }
 
+/* True if a copy that is no home has data, as after "volume use --empty". */
+static bool has_former_data(const Swarm__V1__Volume *record)
+{
+    for (size_t i = 0; i < record->n_copies; i++) {
+        if (record->copies[i]->n_users == 0 && record->copies[i]->has_data)
+            return true;
+    }
+    return false;
+}
+
 /* Sets @home to the one that @m has or will join, or to NULL if the first task creates it.
  * Return: false if @m need not share a home of @name. */
 static bool find_home(const struct group *g, const struct member *m, const struct users *u,
@@ -196,10 +206,11 @@ static bool find_home(const struct group *g, const struct member *m, const struc
     *home = spreads && m->slot != check_first_slot(m->spec)
                 ? volume_copy_of(record, (struct volume_slot){ name_of(m), m->slot })
                 : volume_home_among(record, m->spec, m->slot, &allowed);
-    /* A folder that its tasks have left unchanged is usually a configuration file. */
+    /* A folder that its tasks have left unchanged is usually a configuration file, unless it has replaced one with data. */
     if (*home != NULL)
         return !folder_is_name(u->name) ||
-               ((*home)->has_data && !folder_is_exempt(view_node(v, (*home)->node), u->name));
+               (((*home)->has_data || has_former_data(record)) &&
+                !folder_is_exempt(view_node(v, (*home)->node), u->name));
     return !spreads && u->has_writer && (g->with_new_folders || !folder_is_name(u->name));
 }
 

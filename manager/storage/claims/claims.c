@@ -49,13 +49,37 @@ Swarm__V1__StackClaim *claims_find_at(const Swarm__V1__StackClaims *all, const c
     return nullptr;
 }
 
+bool claims_have_source(const Swarm__V1__StackClaims *all, const char *source)
+{
+    return claims_find(all, nullptr, source, CLAIM_STATE(MOUNTED)) != nullptr ||
+           claims_find(all, nullptr, source, CLAIM_STATE(ORPHANED)) != nullptr;
+}
+
+/* True if @service has never used @name, and a service that has is gone. It may be the successor, without a task so far. */
+static bool is_unused_heir(const struct view *v, const char *name, const char *service)
+{
+    const Swarm__V1__Volume *record = volume_record(v, name);
+    bool has_former = false;
+
+    for (size_t i = 0; record != nullptr && i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (volume_users_find(copy->users, copy->n_users, service) != nullptr)
+            return false;
+        for (size_t k = 0; k < copy->n_users; k++)
+            has_former |= view_by_name(v, VIEW_SERVICE, copy->users[k]->service) == nullptr;
+    }
+    return has_former;
+}
+
 struct claim_data claim_data(const struct view *v, const Swarm__V1__StackClaim *c, uint64_t slot)
 {
     const uint64_t last = strstr(c->source, SOURCE_SLOT) != nullptr ? SOURCE_SLOTS_MAX : slot;
 
     for (; slot <= last; slot++) {
         SW_CLEANUP(sw_free_ptr) char *name = source_in_slot(c->source, slot);
-        const uint64_t node = source_data_node(v, name, *c->service != '\0' ? c->service : nullptr);
+        const bool is_own = *c->service != '\0' && !is_unused_heir(v, name, c->service);
+        const uint64_t node = source_data_node(v, name, is_own ? c->service : nullptr);
 
         if (node != 0)
             return (struct claim_data){ slot, node };

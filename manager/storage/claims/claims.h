@@ -32,6 +32,9 @@ Swarm__V1__StackClaim *claims_find_at(const Swarm__V1__StackClaims *all, const c
                                       const char *target, const char *source,
                                       Swarm__V1__StackClaim__State state);
 
+/** claims_have_source() - true if any service has a claim on @source that is not left. */
+bool claims_have_source(const Swarm__V1__StackClaims *all, const char *source);
+
 /** claims_set_released() - allow the next deploy of @stack to leave the data of its mounted claim @c. */
 void claims_set_released(const struct view *v, const char *stack, Swarm__V1__StackClaim *c);
 

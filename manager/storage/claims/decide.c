@@ -252,17 +252,28 @@ int claims_pass(struct claims_decision *d, const char *data, const char *place, 
 
 /* ---- "stack release" ------------------------------------------------------------------------- */
 
-/* True if @data is mounted in @service at @target, and no other service has or had it. */
+/* True if @data is mounted in @service, and no other service has or had it. */
 static bool names_all_claims(const Swarm__V1__StackClaims *all, const char *data,
-                             const char *service, const char *target)
+                             const char *service)
 {
     for (size_t i = 0; i < all->n_claims; i++) {
         const Swarm__V1__StackClaim *c = all->claims[i];
 
-        if (strcmp(c->source, data) == 0 && !is_named(service, target, c->service, c->target))
+        if (strcmp(c->source, data) == 0 && strcmp(c->service, service) != 0)
             return false;
     }
     return claims_find(all, service, data, CLAIM_STATE(MOUNTED)) != nullptr;
+}
+
+/* A path at which @service has no claim on @data is that of a new mount, above or inside one.
+ * Return: true if a release of that path concerns @c. */
+static bool is_nested(const Swarm__V1__StackClaims *all, const char *service, const char *target,
+                      const Swarm__V1__StackClaim *c)
+{
+    return *target != '\0' && c->state != CLAIM_STATE(LEFT) && strcmp(c->service, service) == 0 &&
+           claims_find_at(all, service, target, c->source, c->state) == nullptr &&
+           (sw_container_path_contains(target, c->target) ||
+            sw_container_path_contains(c->target, target));
 }
 
 int claims_release(struct claims_decision *d, const char *what, struct sw_err *err)
@@ -283,7 +294,7 @@ int claims_release(struct claims_decision *d, const char *what, struct sw_err *e
 
         if (strcmp(a->source, data) == 0 &&
             (is_named(service, target, a->service, a->target) ||
-             (*a->service == '\0' && names_all_claims(all, data, service, target)))) {
+             (*a->service == '\0' && *target == '\0' && names_all_claims(all, data, service)))) {
             remove_alias(all, i);
             had_alias = true;
         }
@@ -291,7 +302,8 @@ int claims_release(struct claims_decision *d, const char *what, struct sw_err *e
     for (size_t i = 0; i < all->n_claims; i++) {
         Swarm__V1__StackClaim *c = all->claims[i];
 
-        if (strcmp(c->source, data) != 0 || !is_named(service, target, c->service, c->target))
+        if (strcmp(c->source, data) != 0 || !(is_named(service, target, c->service, c->target) ||
+                                              is_nested(all, service, target, c)))
             continue;
         is_found = true;
         if (c->state == CLAIM_STATE(MOUNTED)) {
@@ -303,14 +315,16 @@ int claims_release(struct claims_decision *d, const char *what, struct sw_err *e
     }
     if (is_found || (had_alias && !source_is_known(d->view, data)))
         return 0;
-    if (*service != '\0')
+    /* The service may be one of a removed stack, whose data this one has taken over. */
+    if (*service != '\0' &&
+        (claims_own_part(d->stack, service) != nullptr || !alias_has_source(all, data)))
         return sw_err_set(err, SW_E_NOT_FOUND, "service %.64s has no data in %s %.100s", service,
                           folder_noun(data), what);
-    if (!source_is_known(d->view, what))
-        return sw_err_set(err, SW_E_NOT_FOUND, "%s %.100s not found", folder_noun(what), what);
+    if (!source_is_known(d->view, data))
+        return sw_err_set(err, SW_E_NOT_FOUND, "%s %.100s not found", folder_noun(data), data);
     declined = pb_new(&swarm__v1__stack_claim__descriptor);
     declined->state = CLAIM_STATE(LEFT);
-    pb_set_string(&declined->source, what);
+    pb_set_string(&declined->source, data);
     pb_add(&all->n_claims, &all->claims, declined);
     return 0;
 }
