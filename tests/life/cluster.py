@@ -67,6 +67,13 @@ class Cluster(abc.ABC):
         assert status == 200, f"GET {path}: {status} {body}"
         return json.loads(body)
 
+    def mounts(self, stack: str) -> set[tuple[str, str, str]]:
+        """The service, the target and the source of each mount that "service inspect" shows."""
+        label = urllib.parse.quote(json.dumps({"label": [f"com.docker.stack.namespace={stack}"]}))
+        specs = [service["Spec"] for service in self.get("/services?filters=" + label)]
+        return {(spec["Name"], m["Target"], m.get("Source", ""))
+                for spec in specs for m in spec["TaskTemplate"]["ContainerSpec"].get("Mounts", ())}
+
     def containers(self, service: str) -> list[Container]:
         """Those that run, in the order of their slots."""
         tasks = self.get("/tasks?filters=" + urllib.parse.quote(json.dumps(

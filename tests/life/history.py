@@ -125,9 +125,16 @@ class User:
             promises.note_decision(stack, project, refusal, continues, output)
         return True
 
-    def submit(self, stack: Stack, project: Project, command: str) -> bool:
-        """Repeats a deploy or a rollback of project until it is accepted. Returns False if the user gives up."""
-        obeyed = set()
+    def give_up(self, stack: Stack) -> bool:
+        self.say("  the user gives up")
+        stack.has_given_up |= stack.has_decisions and stack.has_continued
+        self.check_all()
+        return False
+
+    def submit(self, stack: Stack, project: Project, command: str, has_other_mounts: bool = False) -> bool:
+        """Repeats a deploy or a rollback of project until it is accepted. Returns False if the user gives up.
+        has_other_mounts: the user knows that, whatever the files say."""
+        obeyed = None
         for _ in range(REFUSALS_MAX):
             status, output = self.run(command)
             found = refusals.read(output)
@@ -139,7 +146,8 @@ class User:
             if status == 0:
                 self.accept(stack, project)
                 return True
-            may_refuse = promises.touches_data(stack, project, self.others(stack) + self.retired, self.has_removed_data)
+            may_refuse = has_other_mounts or promises.touches_data(stack, project, self.others(stack) + self.retired,
+                                                                   self.has_removed_data)
             if "--allow-older" in output and "--allow-older" not in command:
                 command = command.replace("swarm deploy", "swarm deploy --allow-older")
             elif held := re.findall(r"Service \S+_(\w+) was not taken back", output):
@@ -150,27 +158,21 @@ class User:
                 self.accept(stack, mixed)
                 if self.c.chance(50):
                     return True
-                command, obeyed = downgrade[-1], set()
+                command, obeyed = downgrade[-1], None
             elif downgrade and downgrade[-1] != command:
                 command = downgrade[-1]
             elif not found and any(s.image == BROKEN and refusals.names(output, s.name) for s in project.services):
                 return True
-            elif not found and "waiting for volume" in output and "was withdrawn" in output and may_refuse:
-                self.say("  the user gives up")  # a wait in place of a refusal
-                self.check_all()
-                return False
+            elif not found and may_refuse and re.search("waiting for (volume|folder).*was withdrawn", output, re.S):
+                return self.give_up(stack)  # a wait in place of a refusal
             elif not found:
                 raise Broken(f"{' '.join(command.split()[:2])} fails", command)
             elif not may_refuse:
                 raise Broken("an edit that touches no data is refused", found[0].reason)
-            elif again := obeyed & set(found):
-                raise Broken("a remedy does not end its refusal", again.pop().text)
-            elif self.obey(stack, project, refusal := self.c.choice(found)):
-                obeyed.add(refusal)
-            else:
-                self.say("  the user gives up")
-                self.check_all()
-                return False
+            elif obeyed is not None and obeyed in found:  # a later command may undo it, as for two data and one path
+                raise Broken("a remedy does not end its refusal", obeyed.text)
+            elif not self.obey(stack, project, obeyed := self.c.choice(found)):
+                return self.give_up(stack)
         raise Broken("the refusals do not end", command)
 
     def deploy_command(self, stack: Stack, with_name: bool = False) -> str:
@@ -226,9 +228,12 @@ class User:
                     stack.databases[key].may_start_empty = True
 
     def accept(self, stack: Stack, project: Project) -> None:
+        stack.present_mounts = self.cluster.mounts(stack.name)
         containers = self.check(stack, project)
         stack.project, stack.deployed_as, stack.is_running, stack.has_decisions = project, stack.name, True, False
-        stack.revisions[self.cluster.get(f"/stacks/{stack.name}")["Revision"]] = project
+        revision = self.cluster.get(f"/stacks/{stack.name}")["Revision"]
+        stack.revisions[revision] = project
+        stack.mounts[revision] = stack.present_mounts
         self.write_rows(stack, containers)
         self.check(stack, project)
         self.check_all(but=stack)
@@ -278,16 +283,22 @@ class User:
         offered = [r["Number"] for r in record["Revisions"]
                    if r["Number"] in stack.revisions and r["Number"] != record["Revision"]]
         if record.get("PreviousRevision") in offered and self.c.chance(60):
-            self.submit(stack, stack.revisions[record["PreviousRevision"]], f"swarm rollback {WAIT} {stack.name}")
+            to, option = record["PreviousRevision"], ""
         elif offered:
             to = self.c.choice(offered)
-            self.submit(stack, stack.revisions[to], f"swarm rollback {WAIT} --to {to} {stack.name}")
+            option = f"--to {to} "
+        else:
+            return
+        # A revision has the mounts that the decisions of its time gave it.
+        self.submit(stack, stack.revisions[to], f"swarm rollback {WAIT} {option}{stack.name}",
+                    stack.has_continued and stack.mounts[to] != stack.present_mounts)
 
     def deploy_stale_commit(self) -> None:
         """An old commit, or a fix on a branch that began there."""
         if len(self.commits) < 2:
             return
         back = self.c.randint(1, min(5, len(self.commits) - 1))
+        back -= any(s.image == BROKEN for s in self.commits[-1 - back].services)  # the next one is its correction
         project = self.commits[-1 - back]
         self.say(f"  checkout of commit {len(self.commits) - 1 - back}: {project}")
         git(self.folder, "checkout", "-q", "--detach", f"main~{back}")

@@ -5,7 +5,7 @@ import re
 from dataclasses import dataclass, field
 
 from life.cluster import Container
-from life.project import IMAGES, PATHS, Kind, Project, Service, Source, covers
+from life.project import IMAGES, PATHS, TARGETS, Kind, Project, Service, Source, covers
 from life.refusals import Refusal, names
 
 
@@ -67,7 +67,7 @@ class Database:
     password: str
     source: str  # the volume or folder at the mount point, as the commands name it
     may_start_empty: bool = False  # the user has pasted a command that says so
-    must_continue: bool = False    # likewise
+    continues_at: dict[str, str] | None = None  # likewise, with these places above the path
     may_get_new_password: bool = False
     is_emptied: bool = False       # such a command has not waited for a deploy
     was_absent: bool = False       # it was removed or scaled away since
@@ -83,16 +83,21 @@ class Stack:
     deployed_as: str = ""           # the name that it had then
     is_running: bool = False
     has_decisions: bool = False     # the user has obeyed a refusal since the last deploy
+    has_given_up: bool = False      # the user has ever reverted an edit for which a decision was already stored
     has_continued: bool = False     # the user has ever pasted a "stack claim"
     has_kept_bind: bool = False     # a deploy has ever said that a service keeps a bind mount
+    is_rolled_back: bool = False    # by the last command, to a revision whose mounts a decision has chosen
     differs: bool = False           # it may have other mounts than its files mean; see note_command()
     revisions: dict[int, Project] = field(default_factory=dict)
+    mounts: dict[int, set[tuple[str, str, str]]] = field(default_factory=dict)  # of each, as "inspect" showed them
+    present_mounts: set[tuple[str, str, str]] = field(default_factory=set)
     databases: dict[Key, Database] = field(default_factory=dict)
     left: dict[Key, set[str]] = field(default_factory=dict)  # the data that each has had before
     forgotten: dict[Key, set[str]] = field(default_factory=dict)  # that part of it which forget_left() has found
     named: set[str] = field(default_factory=set)             # the services that a "stack claim" has named
     data: set[str] = field(default_factory=set)              # all that it has written
     written: set[str] = field(default_factory=set)           # the places that have had rows
+    sources: set[str] = field(default_factory=set)           # the same, as the commands name them
     mounted: set[str] = field(default_factory=set)           # the places that it has ever had
 
     def layouts(self, project: Project, name: str | None = None) -> dict[str, Layout]:
@@ -148,20 +153,21 @@ def note_decision(stack: Stack, project: Project, refusal: Refusal, continues: b
             if continues and gets_it and is_hidden and said.owner == said.service:
                 continue  # the path is in another mount, about which the refusal says nothing
             if continues and gets_it and (is_paired or (not said.owner and project == stack.project)):
-                db.must_continue = True
-            elif gets_it or (has_it and said.owner != said.service and not (continues and db.must_continue)):
+                db.continues_at = stack.layouts(project)[key.service].above(key.path)
+            elif gets_it or (has_it and said.owner != said.service and not (continues and db.continues_at is not None)):
                 db.may_start_empty = True
     if refusal.removed_stack and not continues:  # its data is left as a whole, wherever it was mounted
         for db in stack.databases.values():
             db.may_start_empty |= db.source in (refusal.to_start_empty or "").split()
+    stack.has_continued |= "stack claim" in ((refusal.to_continue if continues else refusal.to_start_empty) or "")
     if continues:
-        stack.has_continued |= "stack claim" in (refusal.to_continue or "")
-        stack.named |= set(re.findall(r"_([a-z0-9]+):", refusal.to_continue or ""))
+        stack.named |= set(re.findall(r"_([a-z0-9]+)[:.]", refusal.to_continue or ""))
 
 
 def note_command(stack: Stack, command: str, output: str) -> None:
     """A deploy or a rollback was applied. A revision has the sources that the decisions of its time gave it, and
     a deploy says when a relative mount keeps an earlier bind mount. The same files may then mean other data."""
+    stack.is_rolled_back = "swarm rollback" in command and stack.has_continued
     if "swarm rollback" in command:
         stack.differs = stack.has_continued or stack.has_kept_bind
     else:
@@ -191,35 +197,61 @@ def forget_left(stack: Stack, seen: dict[Key, Database]) -> None:
             stack.forgotten |= {key: set(rows) for key, rows in stack.left.items() if key.service == id}
 
 
-def may_differ(stack: Stack, key: Key, before: Database, now: Database, seen: dict[Key, Database],
-               stopped: set[str]) -> bool:
-    """True if one of the documented exceptions allows it to lack the rows that it had. stopped: have no replicas."""
+def has_several_renames(stack: Stack, seen: dict[Key, Database]) -> bool:
+    """True if several services go or several come, so that nothing tells which replaces which."""
+    before = {s.name for s in stack.project.services} if stack.project else set()
+    now = {db.layout.service.name for db in seen.values()}
+    return len(before - now) > 1 or len(now - before) > 1
+
+
+def may_differ(stack: Stack, key: Key, before: Database, now: Database, seen: dict[Key, Database]) -> bool:
+    """True if one of the documented exceptions allows it to lack the rows that it had."""
     assert before.mount_point is not None
+    is_renamed = before.layout.service.name != now.layout.service.name
+    must_continue = before.continues_at == now.layout.above(key.path)
     if before.may_start_empty:
         return True
     # A service that was removed comes back with other mounts, so it has not stayed.
     if before.was_absent:
-        return before.layout.above(key.path) != now.layout.above(key.path) or (
-            now.mount_point is None and before.layout.own_place("") != now.layout.own_place(""))
+        return (before.layout.above(key.path) != now.layout.above(key.path) or
+                ((stack.has_continued or stack.has_kept_bind) and
+                 (before.source, before.mount_point) != (now.source, now.mount_point)) or
+                (now.mount_point is None and before.layout.own_place("") != now.layout.own_place("")))
+    place = now.layout.place_at(now.mount_point) if now.mount_point else None
+    is_switched = place is not None and not must_continue and (
+        place != before.layout.place_at(before.mount_point) or (stack.is_rolled_back and now.source != before.source))
     if now.rows and now.rows[0] in stack.left.get(key, ()):
+        if is_renamed and is_switched and has_several_renames(stack, seen):
+            return True
         if now.rows[0] not in stack.forgotten.get(key, ()):
             return False
         return is_of_another_service(stack, key, now) or (
-            before.layout.service.name != now.layout.service.name and
-            any(other.source == before.source for other in seen.values()))
+            is_renamed and any(other.source == before.source for other in seen.values()))
     # The file switches it to other existing data.
-    place = now.layout.place_at(now.mount_point) if now.mount_point else None
-    if place is not None and place != before.layout.place_at(before.mount_point) and not before.must_continue:
-        if place in stack.written or (now.rows and now.rows[0] in stack.data):
-            return True
+    if is_switched and (place in stack.written or now.source in stack.sources or
+                        (now.rows and now.rows[0] in stack.data)):
+        return True
     # With a new name, it cannot be told from a service that replaces a removed one. That passes if it gets no empty
     # place for data, or if another service still mounts the data.
-    if before.layout.service.name != now.layout.service.name and not before.must_continue:
+    if is_renamed and not must_continue:
         former = before.layout.place_at(before.mount_point)
         return now.mount_point is None or any(
-            has_rows(other, before) or former in other.layout.places().values() for other in seen.values()) or any(
-            other.source == before.source and k.service in stopped for k, other in stack.databases.items())
+            other.source == before.source or former in other.layout.places().values()
+            for k, other in seen.items() if k.service != key.service) or any(
+            source == before.source and name != f"{stack.name}_{now.layout.service.name}"
+            for name, _, source in stack.present_mounts)
     return False
+
+
+def is_switched_unseen(stack: Stack, key: Key, before: Database, layout: Layout) -> bool:
+    """True if the file has switched a service without replicas to other existing data."""
+    target = max(layout.above(key.path), key=len, default=None)
+    if target is None or layout.above(key.path) == before.layout.above(key.path):
+        return False
+    name = f"{layout.stack}_{layout.service.name}"
+    source = next((source for *at, source in stack.present_mounts if at == [name, target] and source), None)
+    return source != before.source and (source in stack.sources or layout.place_at(target) in stack.written - {
+        before.layout.place_at(before.mount_point or "")})
 
 
 def describe_loss(stack: Stack, key: Key, before: Database, now: Database) -> Broken:
@@ -250,7 +282,7 @@ def check_rows(stack: Stack, project: Project, containers: dict[str, list[Contai
         if before is None or not before.rows:
             continue
         if not has_rows(now, before):
-            if not may_differ(stack, key, before, now, seen, {s.id for s in project.services if s.replicas == 0}):
+            if not may_differ(stack, key, before, now, seen):
                 raise describe_loss(stack, key, before, now)
             stack.left.setdefault(key, set()).add(before.rows[0])
         elif now.password != before.password and not (before.may_get_new_password or before.may_start_empty or
@@ -264,11 +296,14 @@ def check_rows(stack: Stack, project: Project, containers: dict[str, list[Contai
         if key not in seen and (layout is None or key.replica > 0 or layout.service.name != before.layout.service.name):
             before.was_absent = True
             before.may_start_empty |= stack.has_decisions
+        elif key not in seen and layout is not None and before.mount_point is not None:
+            before.may_start_empty |= is_switched_unseen(stack, key, before, layout)
     for key, now in seen.items():
         if now.rows and now.mount_point is not None:
             stack.left.get(key, set()).discard(now.rows[0])
             stack.forgotten.get(key, set()).discard(now.rows[0])
             stack.written.add(now.layout.place_at(now.mount_point))
+            stack.sources.add(now.source)
     stack.databases.update(seen)
     stack.mounted |= stack.places(project)
 
@@ -305,13 +340,20 @@ def changes_database(key: Key, before: Database, old: Layout, new: Layout) -> bo
 
 def touches_data(stack: Stack, project: Project, others: list[Stack], has_removed_data: bool) -> bool:
     """True if a deploy of project may be refused. has_removed_data: a removed stack of the project has left data."""
-    if stack.has_decisions or stack.differs or any(stack.places(project) & other.mounted for other in others):
+    if stack.has_decisions or stack.has_given_up or stack.differs:
+        return True
+    if any(stack.places(project) & other.mounted for other in others):
         return True
     if stack.project is None or stack.deployed_as != stack.name:
         return has_removed_data
     if has_removed_data and not stack.is_running and not stack.data:  # nothing of it is left, so it is a new stack
         return True
     old, new = stack.layouts(stack.project), stack.layouts(project)
+    # Only a task shows the VOLUMEs that a removed service has had, so one inside a mount may be new.
+    if not stack.is_running and any(covers(target, volume) and target != volume for s in project.services
+                                    for target, _ in s.mounts for volume in IMAGES[s.image]
+                                    if s.id in old and old[s.id].service.replicas == 0):
+        return True
     # A decision for one service stays with its name, so the same file can mean other data after a rename.
     if any(old[id].service.name != new[id].service.name and stack.named & {old[id].service.name, new[id].service.name}
            for id in old.keys() & new.keys()):
@@ -326,11 +368,17 @@ def touches_data(stack: Stack, project: Project, others: list[Stack], has_remove
 
     gained, lost = mounts(new) - mounts(old), mounts(old) - mounts(new)
     # A service that returns gets the volumes without a name that it had written, whatever its image declares.
-    returned = {(id, db.mount_point, new[id].own_place(db.mount_point)) for id in new.keys() - old.keys()
-                for db in stack.databases.values()
-                if db.mount_point and new[id].own_place(db.mount_point) in stack.written}
+    returned = {(id, target, new[id].own_place(target)) for id in new for target in TARGETS
+                if (id not in old or old[id].service.name != new[id].service.name) and
+                new[id].own_place(target) in stack.written}
     gained |= returned
     if any(place in stack.written and target in new[id].places() for id, target, place in gained):
+        return True
+    # A mount or a VOLUME comes or goes at, above or inside a mount with rows, even if those are at another path.
+    has_data = [(name, target) for name, target, source in stack.present_mounts if source in stack.sources]
+    if any(name == f"{old[id].stack}_{old[id].service.name}" and (covers(target, at) or covers(at, target))
+           for id, target, _ in gained | lost if id in old and id in new for name, at in has_data
+           if target != at or old[id].places().get(at) != new[id].places().get(at)):
         return True
     if returned and stack.has_continued:  # another service may have them now
         return True
@@ -342,4 +390,5 @@ def touches_data(stack: Stack, project: Project, others: list[Stack], has_remove
     # A service is removed with its data, or renamed, while another gets a place for data.
     removes_data = any(place in stack.written and place not in stack.places(project) for _, _, place in lost) or any(
         before.rows and key.service in old and key.service not in new for key, before in stack.databases.items())
-    return removes_data and bool(gained)
+    return removes_data and (bool(gained) or any(old[id].service.name != new[id].service.name and new[id].all_places()
+                                                 for id in old.keys() & new.keys()))

@@ -43,7 +43,7 @@ class Refusal:
             service = place[1] if place else ""
             if place or owner:
                 result.append(Statement(service, place[2] if place else "",
-                                        owner[1] if owner else service * ("its data" in line)))
+                                        owner[1] if owner else service * ("while its data" in line)))
         return result
 
 

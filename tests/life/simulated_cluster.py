@@ -105,7 +105,7 @@ class SimulatedCluster(Cluster):
         words = command.split() if re.fullmatch(r"[\w ./:=-]+", command) else ["sh", "-c", command]
         with subprocess.Popen(words, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, env=self.environment(folder, self.client),
-                              start_new_session=True) as process:
+                              process_group=0) as process:
             assert process.stdout is not None
             try:
                 output = serve_until_eof(self.listener, self.answer, process.stdout.fileno(), COMMAND_SECONDS)
