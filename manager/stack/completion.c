@@ -77,15 +77,6 @@ static bool has_run_to_its_end(const struct view_service *s)
     return has_completed_task(s) && stack_service_works(s, true);
 }
 
-bool stack_has_completed(const Swarm__V1__StackRevision *r, const char *name)
-{
-    for (size_t i = 0; r != nullptr && i < r->n_completed; i++) {
-        if (strcmp(r->completed[i], name) == 0)
-            return true;
-    }
-    return false;
-}
-
 bool stack_runs_once(const Swarm__V1__StackService *item, const Swarm__V1__StackRevision *restored)
 {
     struct cron_job job;

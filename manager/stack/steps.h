@@ -73,8 +73,6 @@ bool stack_uses_granted_time(const struct stack_step *x);
 /** stack_runs_once() - true for a step, for a job without a schedule, and for a service whose tasks had completed in
  * @restored, which may be NULL. A rollback or withdrawal does not run these. */
 bool stack_runs_once(const Swarm__V1__StackService *item, const Swarm__V1__StackRevision *restored);
-/** stack_has_completed() - true if the service @name is among the completed ones of @r, which may be NULL. */
-bool stack_has_completed(const Swarm__V1__StackRevision *r, const char *name);
 /** stack_note_completed() - set StackRevision.completed in the target of @edit, the record of the stack @name. */
 void stack_note_completed(const struct view *v, const char *name, Swarm__V1__Stack *edit);
 /** stack_note_completed_steps() - add to @a the services of @from that have completed, unless @to has them too. */

@@ -22,10 +22,20 @@ bool stack_task_is_under_way(const struct view_task *t)
            !view_task_is_away(t) && one_off_of(t->t) == nullptr;
 }
 
+/* The task that shows this may have been deleted, as after several failed attempts. */
+static bool had_completed_before_request(const struct view *v, const Swarm__V1__Service *s)
+{
+    const Swarm__V1__StackMember *m = stack_member(v, s);
+    const Swarm__V1__Stack *stack = m != nullptr ? stack_find(v, m->stack) : nullptr;
+
+    return stack != nullptr && stack_has_completed(stack_revision(stack, stack->attempt->previous),
+                                                   s->spec->annotations->name);
+}
+
 bool stack_runs_to_completion(const struct view *v, const struct view_service *s)
 {
     const Swarm__V1__ServiceSpec *spec = s->s->spec;
-    bool has_completed = false;
+    bool has_completed;
 
     if (s->s->cron != nullptr)
         return false;
@@ -33,6 +43,7 @@ bool stack_runs_to_completion(const struct view *v, const struct view_service *s
         return true;
     if (!mode_is_job(spec) && !compose_may_complete(spec))
         return false;
+    has_completed = had_completed_before_request(v, s->s);
     service_each_task(t, s)
     {
         if (one_off_of(t->t) != nullptr)

@@ -47,6 +47,15 @@ Swarm__V1__StackRevision *stack_revision(const Swarm__V1__Stack *s, uint64_t num
     return NULL;
 }
 
+bool stack_has_completed(const Swarm__V1__StackRevision *r, const char *name)
+{
+    for (size_t i = 0; r != nullptr && i < r->n_completed; i++) {
+        if (strcmp(r->completed[i], name) == 0)
+            return true;
+    }
+    return false;
+}
+
 const Swarm__V1__StackRevision *stack_previous(const Swarm__V1__Stack *s)
 {
     const Swarm__V1__StackRevision *now = stack_revision(s, s->target);

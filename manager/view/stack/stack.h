@@ -31,6 +31,8 @@ const char *stack_name_of(const Swarm__V1__Annotations *a);
 bool stack_owns(const char *stack, const Swarm__V1__Annotations *a);
 /** stack_revision() - the revision @number of @s, which may be NULL. */
 Swarm__V1__StackRevision *stack_revision(const Swarm__V1__Stack *s, uint64_t number);
+/** stack_has_completed() - true if the service @name is among the completed ones of @r, which may be NULL. */
+bool stack_has_completed(const Swarm__V1__StackRevision *r, const char *name);
 /** stack_previous() - where a rollback without a number leads: the newest revision that has worked and differs
  * from the target. The way back from a rollback begins below the revision that it has restored. */
 const Swarm__V1__StackRevision *stack_previous(const Swarm__V1__Stack *s);
