@@ -363,7 +363,7 @@ static void select_endpoint(const struct table_index *x, const char *task_id,
     if (e == NULL)
         return;
     index_select(&s->addrs, e->at->addr);
-    select_backend(e->service, e->serving || e->fallback, s);
+    select_backend(e->service, e->serving || e->fallback || e->stop_s != 0, s);
     if (!e->service->listed && e->service->vip != 0)
         select_service(x, e->service->key, s);
 }
@@ -401,7 +401,8 @@ static void select_diff(const struct table_index *x, const Swarm__V1__NetworkTab
 
         select_endpoint(x, e->task_id, s);
         index_select(&s->addrs, e->addr);
-        select_backend(sw_map_get(&x->services, e->service), e->serving || e->fallback, s);
+        select_backend(sw_map_get(&x->services, e->service),
+                       e->serving || e->fallback || e->stop_s != 0, s);
     }
 }
 

@@ -200,8 +200,7 @@ static void wait_begins_again_when_the_old_task_has_stopped(void **state)
     (void)settle(f);
     assert_string_equal(proxy_items_get(&f->desired.items, PROXY_VALUE, "7-80-0"), "1180");
     no_task(f, true, 1100);
-    (void)settle(f);
-    assert_string_equal(proxy_items_get(&f->desired.items, PROXY_VALUE, "7-80-0"), "1160");
+    EXPECT(f, "set map values 7-80-0 1160\n");
 }
 
 static void backend_is_reused_only_after_a_minute(void **state)
