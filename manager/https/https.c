@@ -174,7 +174,7 @@ static bool on_change(void *arg, const struct view_change *c)
     if (c->kind == VIEW_TASK && route_answers_may_change(l->https->o.view, c->before, c->after))
         mark_status(l,
                     ((const Swarm__V1__Task *)(c->after != NULL ? c->after : c->before))->service);
-    if (c->kind == VIEW_TASK || !route_table_note(l->table, c))
+    if (!route_table_note(l->table, c))
         return false;
     if (c->kind == VIEW_CLUSTER)
         add_qualifying_nodes(l);

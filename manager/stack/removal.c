@@ -193,7 +193,7 @@ static void hand_over_ports(struct stack_step *x, const Swarm__V1__StackManifest
             new_service_takes(x->view, m, old, endpoint->ports[i]))
             pb_add(&h->n_ports, &h->ports, pb_clone(endpoint->ports[i]));
     }
-    if (h->n_ports == 0)
+    if (h->n_ports == 0 && (old->s->n_routes == 0 || a->n_handovers >= HANDOVERS_MAX))
         return;
     h->service = old->o->key;
     pb_set_string(&h->name, old->s->spec->annotations->name);

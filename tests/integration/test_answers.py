@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A release is judged by its answers. No service here has a health check, unless the test is about that."""
+"""A release is judged by its answers. No service here has a health check."""
 import concurrent.futures
 import json
 import time
@@ -11,7 +11,7 @@ from helpers.https_lab import Https
 from helpers.lab import make_lab, wait_for
 from helpers.project_folder import write
 
-# Each request is logged, and gets the status in /status, which the task's command may change.
+# Each request is logged, and gets the status that is in /status. Its header ends with a bare LF.
 PAGE = r'''#!/bin/sh
 echo "$REQUEST_URI $HTTP_HOST $HTTP_USER_AGENT" >>/requests
 [ "$QUERY_STRING" != slow ] || sleep 7
@@ -31,8 +31,8 @@ def https():
 
 
 def server(release, status=200, route=None, before="", address="80", **keys):
-    script = (f'mkdir -p /w/cgi-bin; echo "$PAGE" >/w/cgi-bin/index.cgi; chmod +x /w/cgi-bin/*; echo {status} >/status; '
-              f'echo release {release} starts; {before} {SERVE.format(address=address)}')
+    script = (f'mkdir -p /w/cgi-bin; echo "$PAGE" >/w/cgi-bin/index.cgi; chmod +x /w/cgi-bin/*; '
+              f'echo {status} >/status; echo release {release} starts; {before} {SERVE.format(address=address)}')
     deploy = {"update_config": {"monitor": "1s"}, **keys.pop("deploy", {})}
     if route:
         deploy["labels"] = {"swarm.route": route, **deploy.get("labels", {})}
@@ -139,6 +139,16 @@ def renamed_network_loses_no_request(p):
         deploy(2, "backend")
 
 
+def visitor_stays_with_one_release_during_an_update(p):
+    p.deploy(web=server(1, route=p.host, deploy={"replicas": 2}))
+    assert "Set-Cookie" not in p.https.get(p.host).headers
+    p.deploy("--detach", web=server(2, route=p.host, deploy={"replicas": 2, "update_config": {"delay": "8s"}}))
+    page = p.https.expect(p.host, "2")
+    cookie = {"Cookie": page.headers["Set-Cookie"].split(";")[0]}
+    assert {p.https.get(p.host, headers=cookie).text for _ in range(6)} == {"2"}
+    wait_for("the end of the update", lambda: "Set-Cookie" not in p.https.get(p.host).headers, 60)
+
+
 def request_in_progress_gets_the_grace_period(p):
     p.deploy(web=server(1, route=p.host, stop_grace_period="1m"))
     connection = p.https.connect(p.host, timeout=60)
@@ -154,7 +164,8 @@ SCENARIOS = [error_of_a_new_task_is_withdrawn_unseen, error_behind_an_unchanged_
              route_that_has_failed_before_fails_the_deploy_but_blocks_no_release,
              slow_start_with_503_keeps_visitors_waiting, option_and_label_change_the_request,
              server_on_its_host_name_is_reached, renamed_service_takes_the_route_when_it_works,
-             renamed_network_loses_no_request, request_in_progress_gets_the_grace_period]
+             renamed_network_loses_no_request, visitor_stays_with_one_release_during_an_update,
+             request_in_progress_gets_the_grace_period]
 
 
 @pytest.fixture(scope="module")

@@ -133,8 +133,8 @@ def replacing(rig, *tasks):
 
 
 def waiting_requests(rig):
-    rows = (line.split(",") for line in rig.command("show stat -1 2 -1").splitlines())
-    return sum(int(row[4]) for row in rows if re.fullmatch(r"b\d+", row[0]))
+    """A request that waits has a stream of the frontend, and no backend yet."""
+    return sum("fe=web be=<NONE>" in line or "fe=web be=web" in line for line in rig.command("show sess").splitlines())
 
 
 def test_requests_wait_for_the_replacement_and_reach_it_once(rig, apps):

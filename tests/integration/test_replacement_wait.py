@@ -46,7 +46,7 @@ class Site:
                        "deploy": {"placement": {"constraints": ["node.hostname==node1"]}}},
             name: {"image": "busybox:1", "command": ["sh", "-c", script], "environment": {"RELEASE": self.release},
                    "ports": [f"0.0.0.0:{PORT}:80"], **({"healthcheck": healthcheck} if healthcheck else {}),
-                   "volumes": ["data:/data"],
+                   "volumes": ["data:/data"], "stop_grace_period": "3s",  # which a stopped swarmd adds to the limit
                    "deploy": {"replicas": 1, "labels": {"swarm.route": "web.test,port=80"},
                               "placement": {"constraints": ["node.hostname==node2"]},
                               # The requests of three slow tries would overflow the listen queue of httpd, which has 9.
@@ -136,17 +136,25 @@ def test_withdrawal_loses_no_request(site, healthcheck):
     assert site.post("route")[:2] == (200, working)
 
 
-def test_rename_loses_no_request_to_the_published_port(site):
-    with site.no_lost_request("port"):
+def test_rename_loses_no_request(site):
+    with site.no_lost_request("port", "route"):
         site.deploy(name="shop", healthcheck=None)
         site.deploy()
 
 
 @pytest.mark.slow
-def test_withdrawal_of_a_rename_loses_no_request_to_the_published_port(site):
-    with site.no_lost_request("port"):
+def test_withdrawal_of_a_rename_loses_no_request(site):
+    with site.no_lost_request("port", "route"):
         site.deploy(name="shop", script=CRASH, status=1)
     site.wait_until_it_serves()
+
+
+def test_waiting_request_follows_its_route_to_the_renamed_service(site):
+    with site.never_ready(), concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(site.post, "route")
+        assert not concurrent.futures.wait([waiting], 0.5).done
+        site.deploy(name="shop", healthcheck=None)
+        assert waiting.result()[:2] == (200, str(site.release))
 
 
 def test_waiting_ends_when_the_service_is_scaled_to_zero(site):

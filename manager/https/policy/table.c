@@ -18,11 +18,14 @@
 #include "manager/https/policy/certificates.h"
 #include "manager/https/policy/labels.h"
 #include "manager/https/policy/redirects.h"
+#include "manager/view/each.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/key_queue.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/stack/compose.h"
+#include "manager/view/stack/port_handover.h"
+#include "manager/view/stack/state.h"
 #include "proto/pb.h"
 
 #define SLICE_STEPS 256 /* services, claims and hosts in one route_table_work() */
@@ -58,6 +61,7 @@ struct route_table {
     struct route_table_options o;
     struct sw_map services;  /* by key */
     struct sw_map with_auth; /* those that depend on a secret */
+    struct sw_map in_update; /* those that serve two releases, or keep their routes by rule 9 */
     struct sw_map entries;   /* by name */
     struct sw_map hosts;
     struct keys dirty_services;
@@ -116,11 +120,12 @@ static void set_options(Swarm__V1__HttpsRoute *r, const struct sw_route *from)
     set_headers(r, from);
 }
 
-/* A page names the scripts of its own release, so each visitor then stays with one task. */
-static bool serves_two_releases(const Swarm__V1__Service *s)
+/* A page names the scripts of its own release, so each visitor then stays with one task. In a deploy this lasts until the
+ * result, which would otherwise wait for the proxies to confirm the change. */
+static bool serves_two_releases(const struct view *v, const Swarm__V1__Service *s)
 {
-    return rollout_is_active(s) && compose_applies(s->spec) &&
-           (mode_is_global(s->spec) || mode_replicas(s->spec) > 1);
+    return compose_applies(s->spec) && (mode_is_global(s->spec) || mode_replicas(s->spec) > 1) &&
+           (rollout_is_active(s) || rollout_awaits_promotion(s) || stack_is_replacing(v, s));
 }
 
 static struct route_claim *claim_new(const struct view *v, const struct view_service *s,
@@ -150,7 +155,7 @@ static struct route_claim *claim_new(const struct view *v, const struct view_ser
     } else {
         set_options(c->route, &l->route);
         c->route->expected_status = (uint32_t)route_answers_expected(s->s);
-        c->route->sticky |= l->route.redirect[0] == '\0' && serves_two_releases(s->s);
+        c->route->sticky |= l->route.redirect[0] == '\0' && serves_two_releases(v, s->s);
         c->is_valid = true;
     }
     return c;
@@ -501,6 +506,8 @@ static struct service *add_service(struct route_table *t, const struct view_serv
         if (c->error == NULL && l.route.redirect[0] == '\0')
             sw_map_set(&backends, (uint64_t)l.route.protocol << 16 | l.route.port, s);
     }
+    if (serves_two_releases(t->o.view, vs->s))
+        sw_map_set(&t->in_update, vs->o->key, s);
     s->n_backends = backends.len;
     t->n_backends += s->n_backends;
     sw_map_set(&t->services, vs->o->key, s);
@@ -517,14 +524,61 @@ static void update_entries(struct route_table *t, const struct service *s, bool 
     }
 }
 
+static bool has_started(const struct view_service *s)
+{
+    service_each_task(t, s)
+    {
+        if (status_state(t->t) >= SWARM__V1__TASK_STATE__TASK_STARTING)
+            return true;
+    }
+    return false;
+}
+
+/* True if the route of @c is wanted by a service that the pass of @stack has created, and that has not started yet. */
+static bool has_new_claim(const struct view *v, const Swarm__V1__Stack *stack,
+                          const struct route_claim *c)
+{
+    sw_list_each(l, &c->entry->claims)
+    {
+        const struct view_service *s =
+            view_service(v, sw_list_entry(l, struct route_claim, of_entry)->route->service);
+
+        if (s != NULL && s->o->key >= stack->first_new_key && stack_is_replacing(v, s->s) &&
+            !has_started(s))
+            return true;
+    }
+    return false;
+}
+
+/* Rule 9, for the removed service @s, which may be NULL. */
+static bool awaits_successor(const struct view *v, const struct service *s)
+{
+    const char *name = s != NULL && s->n_claims > 0 ? s->claims[0]->stack : NULL;
+    const Swarm__V1__Stack *stack = name != NULL ? stack_find(v, name) : NULL;
+
+    if (stack == NULL || stack_handover_from(stack, s->claims[0]->route->service) == NULL)
+        return false;
+    for (size_t i = 0; i < s->n_claims; i++) {
+        if (s->claims[i]->entry != NULL && has_new_claim(v, stack, s->claims[i]))
+            return true;
+    }
+    return stack->attempt->phase == STACK_PHASE(APPLYING);
+}
+
 /* Return: the steps that it took. */
 static size_t update_service(struct route_table *t, uint64_t key)
 {
     const struct view_service *vs = view_service(t->o.view, key);
-    struct service *old = sw_map_del(&t->services, key);
+    struct service *old = sw_map_get(&t->services, key);
     const struct service *s = NULL;
 
+    if (vs == NULL && awaits_successor(t->o.view, old)) {
+        sw_map_set(&t->in_update, key, old);
+        return 1;
+    }
+    (void)sw_map_del(&t->services, key);
     (void)sw_map_del(&t->with_auth, key);
+    (void)sw_map_del(&t->in_update, key);
     if (vs != NULL && https_settings(t->o.view) != NULL && route_labels_exist(vs->s->spec)) {
         s = add_service(t, vs);
         update_entries(t, s, false);
@@ -586,10 +640,26 @@ static bool note_service(struct route_table *t, uint64_t key, const Swarm__V1__S
         return false;
     if (before != NULL && after != NULL && before->spec_version == after->spec_version &&
         before->promoted_version == after->promoted_version &&
-        serves_two_releases(before) == serves_two_releases(after))
+        serves_two_releases(t->o.view, before) == serves_two_releases(t->o.view, after))
         return false;
     keys_push(&t->dirty_services, key);
     return true;
+}
+
+static bool note_progress(struct route_table *t)
+{
+    bool has_changed = false;
+    uint64_t key;
+
+    for (size_t it = 0; sw_map_next_key(&t->in_update, &it, &key) != NULL;) {
+        const struct view_service *s = view_service(t->o.view, key);
+
+        if (s != NULL && serves_two_releases(t->o.view, s->s))
+            continue;
+        keys_push(&t->dirty_services, key);
+        has_changed = true;
+    }
+    return has_changed;
 }
 
 bool route_table_note(struct route_table *t, const struct view_change *c)
@@ -597,10 +667,16 @@ bool route_table_note(struct route_table *t, const struct view_change *c)
     const char *pattern;
     uint64_t key;
 
+    if (c->kind == VIEW_TASK)
+        return c->before != NULL && c->after != NULL &&
+               status_state(c->before) < SWARM__V1__TASK_STATE__TASK_STARTING &&
+               status_state(c->after) >= SWARM__V1__TASK_STATE__TASK_STARTING && note_progress(t);
     if (c->kind == VIEW_SERVICE)
         return note_service(t, c->key, c->before, c->after);
     if (c->kind == VIEW_CLUSTER)
         return note_cluster(t, c->before, c->after);
+    if (resource_changed(c, RESOURCE_STACK) != NULL)
+        return note_progress(t);
     if (c->kind == VIEW_SECRET) {
         for (size_t it = 0; sw_map_next_key(&t->with_auth, &it, &key) != NULL;)
             keys_push(&t->dirty_services, key);
@@ -700,6 +776,7 @@ void route_table_free(struct route_table *t)
         host_free(item);
     sw_map_fini(&t->services);
     sw_map_fini(&t->with_auth);
+    sw_map_fini(&t->in_update);
     sw_map_fini(&t->entries);
     sw_map_fini(&t->hosts);
     keys_fini(&t->dirty_services);

@@ -3,7 +3,8 @@
  *
  * When "web" is renamed to "site", the pass removes web, then creates site, and the allocator then gives site the port.
  * So that no connection is refused meanwhile, the ingress table lists web with that port until the request has a result.
- * Of two services with one port, nodes use the newer. */
+ * Of two services with one port, nodes use the newer. A service with routes is listed even without a port, so that their
+ * requests wait too. */
 #ifndef SWARM_MANAGER_VIEW_STACK_PORT_HANDOVER_H
 #define SWARM_MANAGER_VIEW_STACK_PORT_HANDOVER_H
 

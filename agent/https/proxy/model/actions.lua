@@ -6,8 +6,10 @@
 local VERIFIER_TIMEOUT_S = 10
 local RELAY_TIMEOUT_S = 1
 local WAIT_STEP_MS = 100
+local HANDOVER_STEPS = 5
 
 local values = Map.new("values", Map._str)
+local routes = Map.new("routes", Map._beg)
 
 -- CGI treats "_" in a name like "-", and some servers do so with every other special character.
 local function folded(name)
@@ -80,10 +82,47 @@ core.register_action("check_relay", { "http-req" }, function(txn)
 end)
 
 -- swarmd removes the target's entry when a task serves. Its value is the time at which the wait ends anyway.
-core.register_action("wait_for_task", { "http-req" }, function(txn)
-    local target = txn:get_var("txn.target")
+local function must_wait(txn, target)
+    return target ~= nil and txn.f:date() < (tonumber(values:lookup(target)) or 0)
+end
 
-    while txn.f:date() < (tonumber(values:lookup(target)) or 0) do
+-- As in haproxy.cfg.
+local function find_route(txn)
+    local host, path = txn:get_var("txn.host"), txn:get_var("txn.path") .. "/"
+
+    return routes:lookup(host .. path) or routes:lookup(host:gsub("^[^.]+", "*") .. path) or routes:lookup("*" .. path)
+end
+
+local function target_of(route)
+    return route and route:match("^[^:]*:[^:]*:([^:]*)")
+end
+
+-- In a rename, the old service's route is removed, the new one's is added, and its target gets an entry, one after the
+-- other. So a request that has lost its target goes on only when that has had time to happen.
+core.register_action("wait_for_route", { "http-req" }, function(txn)
+    local route = txn:get_var("txn.route")
+    local steps = 0
+
+    -- Such a request is only redirected to HTTPS, unless it comes from a trusted proxy.
+    if txn.sf:ssl_fc() ~= "1" and not route:match("^[^:]*:[^:]*p") then
+        return
+    end
+    while steps > 0 or must_wait(txn, target_of(route)) do
+        local target = target_of(route)
+
+        core.msleep(WAIT_STEP_MS)
+        route = find_route(txn)
+        steps = target_of(route) ~= target and HANDOVER_STEPS or steps - 1
+    end
+    if route then
+        txn:set_var("txn.route", route)
+    else
+        txn:unset_var("txn.route")
+    end
+end)
+
+core.register_action("wait_for_task", { "http-req" }, function(txn)
+    while must_wait(txn, txn:get_var("txn.target")) do
         core.msleep(WAIT_STEP_MS)
     end
 end)
