@@ -214,7 +214,8 @@ class User:
     def change_by_hand(self) -> None:
         """The next withdrawal must keep it."""
         self.number += 1
-        self.run_or_fail(f"swarm service update --detach --env-add RELEASE={self.number} {self.name}_worker")
+        self.run_or_fail(  # an early exit would pause an update by hand
+            f"swarm service update --detach --env-rm EXIT_S --env-add RELEASE={self.number} {self.name}_worker")
         self.wait_until("the change", lambda: "running" in self.states("worker", self.number))
         self.serving = {**self.serving, "worker": Service(self.number)}
         self.crash()
