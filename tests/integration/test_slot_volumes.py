@@ -16,6 +16,7 @@ end() { [ -z "$LAST" ] || [ -e /data/rows ] || echo jobs >/data/rows; exit 1; }
 trap end TERM
 touch /tmp/ready
 until [ -e /tmp/crash ]; do sleep 0.1; done
+rm /tmp/crash /tmp/ready # the next task of a project keeps the files
 end
 """
 
