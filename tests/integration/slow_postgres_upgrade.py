@@ -108,5 +108,7 @@ def test_major_upgrade_keeps_the_rows_and_can_be_undone(tmp_path):
         sql("show server_version; select name from guests order by id", "18...", "Ann", "Bob")
 
         write(directory / "compose.yaml", project, mounts)
+        run("! swarm deploy book")
+        run("swarm stack release book book_db:book_data18")
         run("swarm deploy book")
         sql("show server_version; select name from guests order by id", "17...", "Ann", "Bob")
