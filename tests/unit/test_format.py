@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 TOP = os.path.abspath(sys.argv[2])
-LAST_FORMATTED = "64d51fe6"  # has passed this test
+LAST_FORMATTED = "e14134fc6"  # has passed this test
 
 
 def walk():
