@@ -197,16 +197,17 @@ def forget_left(stack: Stack, seen: dict[Key, Database]) -> None:
             stack.forgotten |= {key: set(rows) for key, rows in stack.left.items() if key.service == id}
 
 
-def has_several_renames(stack: Stack, seen: dict[Key, Database]) -> bool:
+def has_several_renames(stack: Stack, project: Project) -> bool:
     """True if several services go or several come, so that nothing tells which replaces which."""
     before = {s.name for s in stack.project.services} if stack.project else set()
-    now = {db.layout.service.name for db in seen.values()}
+    now = {s.name for s in project.services}
     return len(before - now) > 1 or len(now - before) > 1
 
 
-def may_differ(stack: Stack, key: Key, before: Database, now: Database, seen: dict[Key, Database]) -> bool:
+def may_differ(stack: Stack, project: Project, key: Key, before: Database, seen: dict[Key, Database]) -> bool:
     """True if one of the documented exceptions allows it to lack the rows that it had."""
     assert before.mount_point is not None
+    now = seen[key]
     is_renamed = before.layout.service.name != now.layout.service.name
     must_continue = before.continues_at == now.layout.above(key.path)
     if before.may_start_empty:
@@ -221,7 +222,7 @@ def may_differ(stack: Stack, key: Key, before: Database, now: Database, seen: di
     is_switched = place is not None and not must_continue and (
         place != before.layout.place_at(before.mount_point) or (stack.is_rolled_back and now.source != before.source))
     if now.rows and now.rows[0] in stack.left.get(key, ()):
-        if is_renamed and is_switched and has_several_renames(stack, seen):
+        if is_renamed and is_switched and has_several_renames(stack, project):
             return True
         if now.rows[0] not in stack.forgotten.get(key, ()):
             return False
@@ -282,7 +283,7 @@ def check_rows(stack: Stack, project: Project, containers: dict[str, list[Contai
         if before is None or not before.rows:
             continue
         if not has_rows(now, before):
-            if not may_differ(stack, key, before, now, seen):
+            if not may_differ(stack, project, key, before, seen):
                 raise describe_loss(stack, key, before, now)
             stack.left.setdefault(key, set()).add(before.rows[0])
         elif now.password != before.password and not (before.may_get_new_password or before.may_start_empty or
@@ -340,7 +341,7 @@ def changes_database(key: Key, before: Database, old: Layout, new: Layout) -> bo
 
 def touches_data(stack: Stack, project: Project, others: list[Stack], has_removed_data: bool) -> bool:
     """True if a deploy of project may be refused. has_removed_data: a removed stack of the project has left data."""
-    if stack.has_decisions or stack.has_given_up or stack.differs:
+    if stack.has_decisions or stack.differs:
         return True
     if any(stack.places(project) & other.mounted for other in others):
         return True
@@ -349,10 +350,12 @@ def touches_data(stack: Stack, project: Project, others: list[Stack], has_remove
     if has_removed_data and not stack.is_running and not stack.data:  # nothing of it is left, so it is a new stack
         return True
     old, new = stack.layouts(stack.project), stack.layouts(project)
-    # Only a task shows the VOLUMEs that a removed service has had, so one inside a mount may be new.
-    if not stack.is_running and any(covers(target, volume) and target != volume for s in project.services
-                                    for target, _ in s.mounts for volume in IMAGES[s.image]
-                                    if s.id in old and old[s.id].service.replicas == 0):
+    # Only a task shows the VOLUMEs that a removed service has had, so those of one without replicas may be new.
+    if not stack.is_running and any(s.replicas == 0 and IMAGES[s.image] for s in stack.project.services):
+        return True
+    # A decision for an edit that was reverted applies when the services or their mounts are next created.
+    if stack.has_given_up and (not stack.is_running or {(s.name, s.mounts) for s in stack.project.services} !=
+                               {(s.name, s.mounts) for s in project.services}):
         return True
     # A decision for one service stays with its name, so the same file can mean other data after a rename.
     if any(old[id].service.name != new[id].service.name and stack.named & {old[id].service.name, new[id].service.name}

@@ -29,6 +29,8 @@ class SimulatedContainer(Container):
     def __init__(self, cluster: "SimulatedCluster", task: dict[str, Any]) -> None:
         super().__init__(task)
         self.cluster, self.task = cluster, task["ID"]
+        self.subpaths = {m["Target"]: m.get("VolumeOptions", {}).get("Subpath", "")
+                         for m in task["Spec"]["ContainerSpec"].get("Mounts", ())}
 
     @property
     def inside(self) -> Any:
@@ -44,7 +46,7 @@ class SimulatedContainer(Container):
         if creates and self.inside["Mounts"][target] == 0:  # nothing was written there yet
             self.cluster.ask(Task=self.task, Write=target)
             self.cluster.seen.clear()
-        return self.cluster.files[self.inside["Mounts"][target], path.removeprefix(target)]
+        return self.cluster.files[self.inside["Mounts"][target], self.subpaths.get(target, "") + path.removeprefix(target)]
 
     def rows(self, path: str) -> list[str]:
         return list(self.file(path, creates=False))

@@ -122,8 +122,13 @@ static void find_places(struct pairing *p)
     for (size_t i = 0; i < all->now->n_claims; i++) {
         const Swarm__V1__StackClaim *c = all->now->claims[i];
 
-        if (c->state != CLAIM_STATE(LEFT) && sw_strmap_get(&all->services, c->service) != nullptr)
+        if (c->state == CLAIM_STATE(LEFT))
+            continue;
+        /* Docker's client sends one service, so it is not known whether the others with that source stay. */
+        if (sw_strmap_get(&all->services, c->service) != nullptr)
             sw_strmap_set(&kept, c->source, p);
+        else if (all->k->deploy->scope != DATA_DEPLOY_WHOLE)
+            sw_strmap_set(&seen, c->source, p);
     }
     for (size_t i = 0; i < all->next->n_claims; i++) {
         const Swarm__V1__StackClaim *c = all->next->claims[i];
@@ -475,6 +480,7 @@ static void pair_removed_stack(struct pairing *p, const char *stack)
     /* If the user starts without this stack's data too, it may have been staging, so its decisions do not count. */
     if (p->all->n > n || is_continued(p, its))
         note_declined(p, its);
+    p->n_of_others = p->all->n;
 }
 
 static uint64_t removal_of(const struct pairing *p, const char *stack)

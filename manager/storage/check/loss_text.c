@@ -104,6 +104,16 @@ static void put_cause(struct sw_buf *out, const struct view *v, const struct los
 
 /* ---- the commands of a stack ----------------------------------------------------------------- */
 
+/* True if the deploy has the place of @l for another service or path too. The older data may be meant there. */
+static bool has_other_use(const struct losses *all, const struct loss *l)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < all->next->n_claims; i++)
+        n += strcmp(all->next->claims[i]->source, l->source) == 0;
+    return n > 1;
+}
+
 /* True if the place of @l is in another loss too, which has other data. */
 static bool has_other_data(const struct losses *all, const struct loss *l)
 {
@@ -116,13 +126,15 @@ static bool has_other_data(const struct losses *all, const struct loss *l)
 }
 
 /* The PLACE of "stack claim", for sw_free(). A bare name, such as shop_rows, applies to all services and paths, so it is
- * offered only for a new, empty place that has no other meaning. A rollback has names that may be the result of an alias.
+ * offered only for a place that has no other meaning. A rollback has names that may be the result of an alias.
  * Otherwise, and with @is_for_one, it is SERVICE:NAME:PATH. */
 static char *place_word(const struct losses *all, const struct loss *l, bool is_for_one)
 {
     SW_CLEANUP(sw_free_ptr) char *name = losses_declared_name(all, l->service, l->target);
 
-    if (*name != '\0' && !is_for_one && l->kind == LOSS_EMPTY && !all->k->deploy->is_rollback &&
+    if (*name != '\0' && !is_for_one && !all->k->deploy->is_rollback &&
+        (l->kind == LOSS_EMPTY ||
+         (l->kind == LOSS_OLDER && l->stack == nullptr && !has_other_use(all, l))) &&
         !alias_has_source(all->now, name) && !has_other_data(all, l) &&
         alias_find(all->now, service_of(l), l->target, name) == nullptr &&
         !claims_have_source(all->now, l->source))
@@ -130,21 +142,14 @@ static char *place_word(const struct losses *all, const struct loss *l, bool is_
     return sw_asprintf("%s:%s%s%s", service_of(l), name, *name != '\0' ? ":" : "", l->target);
 }
 
-/* Return: the claim with which the service of @l has the data in the next revision, at any path; or NULL. */
-static const Swarm__V1__StackClaim *kept_claim(const struct losses *all, const struct loss *l)
-{
-    return l->has_no_place
-               ? nullptr
-               : claims_find(all->next, service_of(l), l->claim->source, CLAIM_STATE(MOUNTED));
-}
-
 /* What "stack release" names, for sw_free(). A service that has the data at several paths leaves it only at one. The path
- * also spares the aliases through which the service is to have the data elsewhere. */
+ * also spares the aliases through which the data is to be mounted elsewhere. */
 static char *release_word(const struct losses *all, const struct loss *l)
 {
     size_t n_paths = 0;
 
-    if (kept_claim(all, l) != nullptr && alias_has_source(all->now, l->claim->source))
+    if (!l->has_no_place && claims_have_source(all->next, l->claim->source) &&
+        alias_has_source(all->now, l->claim->source))
         return sw_asprintf("%s:%s:%s", l->claim->service, l->claim->source, l->target);
     if (!is_own(l) && !(l->is_of_successor && l->stack == nullptr))
         return sw_strdup(l->claim->source);
@@ -367,7 +372,8 @@ static void refuse_taken(const struct losses *all, const struct loss *l)
 static void put_release_condition(struct sw_buf *out, const struct losses *all,
                                   const struct loss *l)
 {
-    const Swarm__V1__StackClaim *moved = kept_claim(all, l);
+    const Swarm__V1__StackClaim *moved =
+        claims_find(all->next, service_of(l), l->claim->source, CLAIM_STATE(MOUNTED));
 
     if (l->kind == LOSS_OLDER)
         sw_buf_puts(out, " except for that older data");

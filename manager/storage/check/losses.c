@@ -215,15 +215,15 @@ static bool is_nested_with(const struct losses *all, const Swarm__V1__StackClaim
 
 /* A switch to other existing data is accepted, because the file says so. But the same file can mean other data for a service
  * or a stack with another name, because a decision stays with the name. And a relative mount keeps a former bind mount only
- * while its service exists. Return: true if the file may not have changed where @s gets @place in place of @c. */
+ * at its path, and while its service exists. Return: true if the file may not have changed where @s gets @place in place of @c. */
 static bool may_be_same_in_file(const struct losses *all, const struct check_service *s,
                                 const Swarm__V1__StackClaim *c, const Swarm__V1__StackClaim *place)
 {
     const Swarm__V1__StackClaims *own = claims_stored(all->k->view, all->stack);
     const bool is_of_stack = claims_have_source(all->now, place->source);
 
-    if (is_of_stack && c->state == CLAIM_STATE(ORPHANED) && folder_is_name(c->source) &&
-        place->mount != nullptr && volume_mount_is_of_project(place->mount))
+    if (is_of_stack && folder_is_name(c->source) && place->mount != nullptr &&
+        volume_mount_is_of_project(place->mount))
         return true;
     return strcmp(c->service, s->spec->annotations->name) != 0 &&
            (alias_has_source(own, place->source) ||
@@ -377,10 +377,11 @@ static bool is_unmounted(const struct losses *all, const struct check_service *s
                          const Swarm__V1__StackClaim *c, uint64_t slot)
 {
     const struct view_service *had = view_service_by_name(all->k->view, c->service);
-    const struct claim_data data = claim_data(all->k->view, c, slot);
+    SW_CLEANUP(sw_free_ptr) char *name = source_in_slot(c->source, slot);
 
-    if (c->mount != nullptr || (data.node != 0 && data.slot == slot) ||
-        (had != nullptr && source_mount_at(had->s->spec, c->target) != nullptr))
+    if (c->mount != nullptr ||
+        (had != nullptr && source_mount_at(had->s->spec, c->target) != nullptr) ||
+        source_data_node(all->k->view, name, nullptr) != 0)
         return false;
     if (had == nullptr)
         return s->facts->knows_image && !has_image_volume(s, c->target) &&

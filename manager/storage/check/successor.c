@@ -91,10 +91,13 @@ static bool is_decided(const struct succession *t, const Swarm__V1__StackClaim *
 static bool lacks_decision(const struct succession *t, const Swarm__V1__StackClaim *c,
                            const Swarm__V1__StackClaim *place)
 {
-    bool is_shared = claims_have_source(t->all->next, c->source);
+    bool is_shared;
 
-    if (!is_decided(t, c) || !sw_container_path_contains(place->target, c->target))
+    /* Docker's client may have yet to send the service of @c. */
+    if (t->all->k->deploy->scope != DATA_DEPLOY_WHOLE ||
+        !sw_container_path_contains(place->target, c->target) || !is_decided(t, c))
         return false;
+    is_shared = claims_have_source(t->all->next, c->source);
     for (size_t i = 0; i < t->from->n_claims; i++) {
         const Swarm__V1__StackClaim *other = t->from->claims[i];
 

@@ -4,11 +4,16 @@
 #include <string.h>
 
 #include "common/base/map.h"
+#include "common/project/mount.h"
+#include "common/rules/label.h"
 #include "common/rules/service/container_path.h"
+#include "common/rules/service/project_files.h"
 #include "common/rules/service/volume_name.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/stack/stack.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/project.h"
+#include "proto/label_list.h"
 #include "proto/pb.h"
 
 static constexpr size_t MOUNTS_MAX = 64;              /* of a service */
@@ -223,6 +228,19 @@ void claims_set_released(const struct view *v, const char *stack, Swarm__V1__Sta
     c->released_version = s != nullptr ? s->s->spec_version : 0;
 }
 
+/* An alias gives a volume of the project to a mount that is not relative, with the subpath of its files but without the label.
+ * The claim @c takes the label from @origin, which may be NULL, so that the next alias has that subpath too. */
+static void keep_project_label(Swarm__V1__StackClaim *c, const Swarm__V1__Mount *origin)
+{
+    const char *path = origin != nullptr ? sw_project_mount_path(origin) : nullptr;
+
+    if (path != nullptr && c->mount != nullptr && !volume_mount_is_of_project(c->mount) &&
+        sw_container_path_contains(SW_PROJECT_ROOT, c->mount->volume_subpath) &&
+        *c->mount->volume_subpath != '\0')
+        label_list_add(&c->mount->n_volume_labels, &c->mount->volume_labels, SW_LABEL_PROJECT_PATH,
+                       path);
+}
+
 static void merge_claim(struct merge *m, const Swarm__V1__StackClaim *was)
 {
     const Swarm__V1__StackClaim__State state = former_state(m, was);
@@ -246,6 +264,7 @@ static void merge_claim(struct merge *m, const Swarm__V1__StackClaim *was)
         c->released_good = c->released_serial = c->released_version = 0;
         pb_add(&m->next->n_claims, &m->next->claims, c);
     }
+    keep_project_label(c, was->mount);
     if (stays_released(m, was, c->state == CLAIM_STATE(MOUNTED))) {
         c->is_released = true;
         c->released_good = was->released_good;
@@ -355,6 +374,13 @@ Swarm__V1__StackClaims *claims_now(const struct view *v, const char *stack, int6
                        .next = pb_new(&swarm__v1__stack_claims__descriptor) };
     const size_t n_services = read_services(&m, stored);
 
+    for (size_t i = 0; i < m.next->n_claims * stored->n_aliases; i++) {
+        Swarm__V1__StackClaim *c = m.next->claims[i / stored->n_aliases];
+        const Swarm__V1__StackAlias *a = stored->aliases[i % stored->n_aliases];
+
+        if (strcmp(a->source, c->source) == 0)
+            keep_project_label(c, a->mount);
+    }
     for (size_t i = 0; i < stored->n_claims; i++)
         merge_claim(&m, stored->claims[i]);
     for (size_t i = 0; i < stored->n_claims; i++) {

@@ -276,6 +276,19 @@ static bool is_nested(const Swarm__V1__StackClaims *all, const char *service, co
             sw_container_path_contains(c->target, target));
 }
 
+/* True if @service has had @data in a removed stack, from which this one has claimed it. */
+static bool is_of_other_stack(const struct claims_decision *d, const char *service,
+                              const char *data)
+{
+    resource_each(r, d->view, RESOURCE_STACK_CLAIMS)
+    {
+        if (strcmp(r->name, d->stack) != 0 && claims_find(claims_stored(d->view, r->name), service,
+                                                          data, CLAIM_STATE(ORPHANED)) != nullptr)
+            return true;
+    }
+    return false;
+}
+
 int claims_release(struct claims_decision *d, const char *what, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *service = take_service(&what);
@@ -315,9 +328,7 @@ int claims_release(struct claims_decision *d, const char *what, struct sw_err *e
     }
     if (is_found || (had_alias && !source_is_known(d->view, data)))
         return 0;
-    /* The service may be one of a removed stack, whose data this one has taken over. */
-    if (*service != '\0' &&
-        (claims_own_part(d->stack, service) != nullptr || !alias_has_source(all, data)))
+    if (*service != '\0' && !is_of_other_stack(d, service, data))
         return sw_err_set(err, SW_E_NOT_FOUND, "service %.64s has no data in %s %.100s", service,
                           folder_noun(data), what);
     if (!source_is_known(d->view, data))

@@ -500,6 +500,17 @@ other_path_of_a_written_project_volume_is_refused_unless_its_node_finds_it_unwri
     assert_string_equal(knowing("", with_subpath("files/rows")), "");
 }
 
+static void files_of_a_relative_mount_are_found_after_two_claims(void **)
+{
+    apply(of_project(with("s_db", "s.data")));
+    expect(request(with("s_db", "s_first")), "would start");
+    obey("To continue");
+    apply(with("s_db", "s_first"));
+    expect(request(with("s_db", "s_second")), "would start");
+    obey("To continue");
+    assert_string_equal(source_for(with("s_db", "s_second")), "s.data/files");
+}
+
 static void words_that_a_shell_would_interpret_are_quoted(void **)
 {
     apply(at(with("s_db", "s_old"), "/my data"));
@@ -795,6 +806,7 @@ int main(void)
         T(folder_is_passed_on_and_not_replaced_by_a_created_one),
         T(relative_mount_passes_its_files_on_but_needs_a_copy_of_a_plain_volume),
         T(other_path_of_a_written_project_volume_is_refused_unless_its_node_finds_it_unwritten),
+        T(files_of_a_relative_mount_are_found_after_two_claims),
         T(words_that_a_shell_would_interpret_are_quoted),
         T(service_outside_a_stack_continues_with_a_copy),
         T(data_at_two_paths_is_released_at_one),

@@ -81,6 +81,43 @@ static void renamed_stack_is_refused_for_a_mount_inside_its_data(void **)
     assert_string_equal(source_for(with("new_db", "new_data")), "old_data");
 }
 
+static const char *deploy_new_with_web_unmounted(void)
+{
+    static const enum data_project same = DATA_PROJECT_SAME;
+
+    return refusals(
+        (struct data_deploy){ .scope = DATA_DEPLOY_WHOLE, .project_of = project_is, .arg = &same },
+        (Swarm__V1__Service *[]){ with("new_db", "new_data"), without_mount("new_web") }, 2);
+}
+
+static void service_of_a_renamed_stack_starts_empty_while_another_keeps_the_data(void **)
+{
+    const uint64_t db = apply(with("old_db", "old_data"));
+
+    apply(with("old_web", "old_data"));
+    model_delete(&m, db);
+    remove_service("old", "old_web");
+    decide("swarm stack claim new old_data new_data");
+    expect(deploy_new_with_web_unmounted(), "swarm stack release new old_web:old_data:/data\n");
+    obey("To start empty");
+    assert_string_equal(deploy_new_with_web_unmounted(), "");
+    assert_string_equal(source_for(with("new_db", "new_data")), "old_data");
+}
+
+static void dockers_client_recreates_a_stack_with_a_decision_in_any_order(void **)
+{
+    const uint64_t web = apply(with("s_web", "s_files")), cron = apply(with("s_cron", "s_files"));
+
+    apply(with("s_db", "s_rows"));
+    decide("swarm stack claim s s_rows s_db:/data");
+    apply(without_mount("s_db"));
+    model_delete(&m, web);
+    model_delete(&m, cron);
+    remove_service("s", "s_db");
+    apply(with("s_web", "s_files"));
+    assert_string_equal(request(with("s_cron", "s_files")), "");
+}
+
 static void declined_data_is_not_offered_at_the_next_rename(void **)
 {
     apply(with("old_db", "old_data"));
@@ -368,6 +405,8 @@ int main(void)
         T(first_deploy_of_a_renamed_stack_does_not_return_either),
         T(renamed_stack_does_not_switch_to_what_a_name_meant_before_a_decision),
         T(renamed_stack_is_refused_for_a_mount_inside_its_data),
+        T(service_of_a_renamed_stack_starts_empty_while_another_keeps_the_data),
+        T(dockers_client_recreates_a_stack_with_a_decision_in_any_order),
         T(declined_data_is_not_offered_at_the_next_rename),
         T(staging_does_not_get_what_production_has_left),
         T(declined_data_counts_as_left),
