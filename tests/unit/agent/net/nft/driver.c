@@ -230,6 +230,17 @@ static void task_that_only_replies(struct fixture *f)
     check(f, kern_nft(k, k->nft, &b, &f->err));
 }
 
+static void server_on_its_host_name(struct fixture *f)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    struct kern *k = lab_in(&f->lab, 0);
+
+    rules_host_name_table(&b);
+    rules_host_name(&b, IP(10, 0, 0, 5), 0, IP(10, 0, 1, 5));
+    rules_host_name(&b, IP(172, 18, 0, 2), 3000, IP(10, 0, 1, 5));
+    check(f, kern_nft(k, k->nft, &b, &f->err));
+}
+
 static void replicated_volumes(struct fixture *f)
 {
     const struct net_replication_link links[] = { { 7000, IP(10, 0, 0, 3) }, { 7001, 0 } };
@@ -306,6 +317,7 @@ static void generate_all_rules(void **state)
     floating_address(f, "2001:db8::10");
     user_namespace(f);
     task_that_only_replies(f);
+    server_on_its_host_name(f);
     check(f, net_probe(&f->err));
 }
 
