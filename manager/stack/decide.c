@@ -2,10 +2,13 @@
  * decide.c - collect the observations for verdict.h, and store its decision in the record. */
 #include <string.h>
 
+#include "common/rules/service/depends_on.h"
 #include "manager/stack/steps.h"
 #include "manager/stack/withdrawal.h"
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
+#include "manager/view/service_labels.h"
+#include "manager/view/stack/migration.h"
 #include "proto/pb.h"
 
 #define TASK(name) SWARM__V1__TASK_STATE__TASK_##name
@@ -33,8 +36,25 @@ bool stack_service_has_started(const struct view_service *s)
 
 /* ---- observations ---------------------------------------------------------------------------- */
 
-/* Return: the first service of the target revision that is a running step; or NULL. */
-static const struct view_service *find_running_step(const struct stack_step *x)
+/* True if a withdrawal would replace @s, or a service in its depends_on. */
+static bool is_affected(const struct stack_step *x, const struct view_service *s)
+{
+    const struct sw_labels labels = service_labels(s->s->spec);
+    bool found = stack_has_changed(x->stack, stack_member(x->view, s->s));
+    struct sw_dependencies all;
+    struct sw_label_err ignored;
+
+    (void)sw_dependencies_parse(&labels, &all, &ignored);
+    for (size_t i = 0; i < all.n && !found; i++) {
+        const struct view_service *other = view_service_by_name(x->view, all.v[i].service);
+
+        found = other != nullptr && stack_has_changed(x->stack, stack_member(x->view, other->s));
+    }
+    return found;
+}
+
+/* Return: the first service of the target revision that is a running step, or another migration that is affected; or NULL. */
+static const struct view_service *find_migration(const struct stack_step *x)
 {
     const Swarm__V1__StackManifest *m = stack_manifest(x->view, x->stack, x->stack->target);
 
@@ -42,7 +62,10 @@ static const struct view_service *find_running_step(const struct stack_step *x)
         const Swarm__V1__StackService *item = stack_service_at(x->view, m, i);
         const struct view_service *s = service_of(x->view, item);
 
-        if (s != NULL && item->is_step && stack_service_has_started(s))
+        if (s == NULL)
+            continue;
+        if (item->is_step ? stack_service_has_started(s)
+                          : stack_find_migration(x->view, s) != nullptr && is_affected(x, s))
             return s;
     }
     return NULL;
@@ -79,8 +102,9 @@ static void observe_return(const struct stack_step *x, const struct stack_findin
         (int64_t)view_cluster(x->view)->restored_ns > (int64_t)x->stack->attempt->began_ns;
     o->is_not_caused = w->revision == x->stack->target || f->is_not_caused;
     o->stated_by = failed != nullptr && states_action(failed->s->spec) ? name_of(failed) : nullptr;
-    o->migrating = name_of(find_running_step(x));
+    o->migrating = name_of(find_migration(x));
     o->writing = w->writing;
+    o->only_writer = w->only_writer;
     o->converting = w->converting;
     o->refused = w->refused;
 }
@@ -134,7 +158,7 @@ static void note_failure(struct stack_step *x, const struct stack_findings *foun
     }
 }
 
-static void note_success(struct stack_step *x)
+static void note_success(struct stack_step *x, bool is_modified)
 {
     Swarm__V1__Stack *s = x->stack;
     Swarm__V1__StackRevision *revision = stack_revision(s, s->target);
@@ -143,6 +167,12 @@ static void note_success(struct stack_step *x)
     if (s->good_pass == s->pass ||
         (s->attempt->is_withdrawn && s->target == s->attempt->previous && s->target != s->good))
         return;
+    /* What works is the change by hand, which the next request records as a revision of its own. */
+    if (is_modified && s->target != s->good) {
+        if (revision != nullptr && revision->result == STACK_RESULT(PENDING))
+            revision->result = STACK_RESULT(SUPERSEDED);
+        return;
+    }
     if (revision != NULL) {
         revision->result = STACK_RESULT(WORKED);
         pb_set_string(&revision->failure, "");
@@ -161,6 +191,7 @@ void stack_decide(struct stack_step *x, const struct stack_findings *f, bool is_
                                     .is_overdue = is_overdue,
                                     .route = f->route,
                                     .changes_work = f->changes_work,
+                                    .awaits_only_others = f->awaits_only_others,
                                     .is_withdrawal = a->is_withdrawn,
                                     .has_failed = a->phase == STACK_PHASE(FAILED),
                                     .may_withdraw = a->is_project && !a->is_withdrawn };
@@ -170,7 +201,7 @@ void stack_decide(struct stack_step *x, const struct stack_findings *f, bool is_
         observe_return(x, f, &w, &o);
     verdict = stack_verdict(&o);
     if (verdict.has_worked)
-        note_success(x);
+        note_success(x, f->is_modified);
     switch (verdict.decision) {
     case STACK_WAIT:
         break;

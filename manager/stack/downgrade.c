@@ -224,6 +224,12 @@ static enum relation relation_of(const struct history *h, const Swarm__V1__Conta
     return !image.is_declared && is_newer(h, c) ? MAY_CONVERT : HARMLESS;
 }
 
+bool stack_writes_are_stale(const struct view_task *t)
+{
+    return status_ended(t->t) ? status_state(t->t) == SWARM__V1__TASK_STATE__TASK_ORPHANED
+                              : view_task_is_away(t);
+}
+
 /* @t has run. If the task before it has been deleted, that may have written. */
 static bool counts_as_writer(const struct history *h, const struct view_task *t)
 {
@@ -232,7 +238,7 @@ static bool counts_as_writer(const struct history *h, const struct view_task *t)
                             strcmp(h->to->failed, t->service->s->spec->annotations->name) == 0;
 
     return status == nullptr || status->writes != SWARM__V1__TASK_STATUS__WRITES__NOTHING ||
-           status->interrupted ||
+           status->interrupted || stack_writes_are_stale(t) ||
            !(status_ended(t->t) ||
              (has_failed && status->state == SWARM__V1__TASK_STATE__TASK_STARTING)) ||
            (!t->t->by_update && t->t->replaces != 0 &&

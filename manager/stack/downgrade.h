@@ -34,6 +34,9 @@ const char *stack_find_newer_successor(const struct stack_return *to,
                                        const Swarm__V1__ServiceSpec *old,
                                        const struct sw_map *restored, const char **writer);
 
+/** stack_writes_are_stale() - true if @t may have written since its last report, because its node went down before it ended. */
+bool stack_writes_are_stale(const struct view_task *t);
+
 /** stack_image_digest() - of the image of @c, borrowed; "" if its tag was not resolved. */
 const char *stack_image_digest(const Swarm__V1__ContainerSpec *c);
 

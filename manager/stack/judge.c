@@ -271,17 +271,22 @@ static bool begin_next(const struct judge_context *c, struct pass *p)
     return true;
 }
 
-/* Failures do not count while a dependency is starting, so the restarts would extend the wait without limit. */
+/* Other restarts would extend the wait without limit, because their failures do not end it. */
+static bool restart_is_progress(const struct finding *f)
+{
+    return f->is_own && f->state != STACK_FAILED && !f->has_starting_dependency;
+}
+
 static void note_progress(struct pass *p, const Swarm__V1__Task *t)
 {
     int64_t at_ns = 0;
 
-    if (status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE ||
+    if ((status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE && p->verdict.service.completes) ||
         (status_state(t) == SWARM__V1__TASK_STATE__TASK_SHUTDOWN &&
          t->spec_version != p->spec_version))
         at_ns = state_task_ms(t) * SW_NS_PER_MS;
     else if (status_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING && status_wanted(t) &&
-             (t->replaces == 0 || t->by_update || t->moved || !p->current->has_starting_dependency))
+             (t->replaces == 0 || t->by_update || t->moved || restart_is_progress(p->current)))
         at_ns = (int64_t)t->status->running_ns;
     /* The runs of a scheduled job would extend the wait without limit. */
     if (!p->verdict.service.is_idle && at_ns / SW_NS_PER_MS >= p->current->since_ms)
@@ -408,7 +413,7 @@ static void summarize(const struct view *v, const struct pass *p, int64_t now_ms
 {
     const struct finding *failed = NULL, *side = NULL, *pending;
     bool is_complete = p->n_loaded == p->n, is_settled = p->current == NULL, is_paused = false,
-         has_own_pending = false;
+         has_own_pending = false, has_pending_route = false;
 
     out->is_up = is_complete;
     for (const struct finding *f = p->findings; f < p->findings + p->n_loaded; f++) {
@@ -420,6 +425,8 @@ static void summarize(const struct view *v, const struct pass *p, int64_t now_ms
         is_settled &= due_ms(f) > now_ms && !f->is_outdated;
         is_paused |= f->state == STACK_PAUSED;
         has_own_pending |= f->state == STACK_PENDING && answers_for(f);
+        has_pending_route |= f->state == STACK_PENDING && (f->has_routes || f->awaits_question);
+        out->is_modified |= f->is_own && f->is_modified;
         if (f->state == STACK_FAILED && (*first == NULL || f->kind < (*first)->kind))
             *first = f;
         /* The orchestrator acts a moment after a change. */
@@ -439,6 +446,8 @@ static void summarize(const struct view *v, const struct pass *p, int64_t now_ms
     } else if (pending != NULL) {
         explain(pending, out);
         out->is_not_caused = !answers_for(pending);
+        out->awaits_only_others = out->changes_work && !has_pending_route;
+        out->removal_is_due = out->awaits_only_others && !p->has_removed;
     } else if (side != NULL) {
         explain(side, out);
         out->finding = is_complete && is_settled ? STACK_FAILED : STACK_PENDING;

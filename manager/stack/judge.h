@@ -39,7 +39,10 @@ struct stack_findings {
     bool is_not_caused;
     bool
         changes_work; /* every service that the revision has changed works, or has been stopped by a user */
-    /* It has failed although those work. Until stack_judge_note_removal(). */
+    /* Those work, and the services that are pending cannot show a fault of the revision, because they have no route. */
+    bool awaits_only_others;
+    bool is_modified; /* one of those has been changed by hand since, other than scaled */
+    /* It has failed or is pending, although those work. Until stack_judge_note_removal(). */
     bool removal_is_due;
     enum stack_route_fault route; /* if the answer of a route is the reason */
     bool

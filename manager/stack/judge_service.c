@@ -131,6 +131,7 @@ static enum stack_finding judge_change(struct examination *e)
     if (!stack_service_is_modified(e->c->source->view, s) ||
         is_only_scaled(e->c->source->view, s, m))
         return STACK_READY;
+    e->f->is_modified = true;
     e->f->kind = FAILURE_EXTERNAL; /* a withdrawal would undo that change */
     return e->f->is_own && last->action == SPEC_ACTION(ROLLBACK) ? fail_by_user(e, last)
                                                                  : STACK_READY;
@@ -394,7 +395,7 @@ bool judge_service(const struct judge_context *c, const struct view_service *s,
 
     f->again_ms = INT64_MAX;
     f->route = STACK_ROUTE_NO_FAULT;
-    f->awaits_question = false;
+    f->awaits_question = f->is_modified = false;
     if (s == NULL || !is_up(v))
         f->up_ms = 0;
     else if (f->up_ms == 0)

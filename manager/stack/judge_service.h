@@ -30,6 +30,7 @@ struct finding {
     char *text;             /* NULL before the first examination */
     uint64_t task;
     bool has_routes;
+    bool is_modified; /* by hand, other than scaled */
     /* Its routes have not answered yet, and may only be waiting for other services. */
     bool awaits_question;
     bool awaits_dependency;

@@ -31,7 +31,8 @@ struct stack_verdict stack_verdict(const struct stack_observations *o)
         return decide(STACK_PAUSE);
     if (!fails(o))
         return (struct stack_verdict){ .decision = STACK_WAIT,
-                                       .has_worked = o->has_failed && o->changes_work };
+                                       .has_worked = o->awaits_only_others ||
+                                                     (o->has_failed && o->changes_work) };
     if (o->changes_work)
         return (struct stack_verdict){ .decision = STACK_FAIL,
                                        .hold = STACK_HOLD(NOT_CAUSED),
@@ -50,8 +51,10 @@ struct stack_verdict stack_verdict(const struct stack_observations *o)
     /* The end of a migration decides what the message must say, and ending it could damage the data. */
     if (o->migrating != nullptr)
         return o->is_overdue ? stay(STACK_HOLD(DATA), o->migrating) : decide(STACK_WAIT);
-    if (o->writing != nullptr)
-        return o->is_overdue ? stay(STACK_HOLD(DATA), o->writing) : decide(STACK_WAIT);
+    if (o->writing != nullptr && !o->is_overdue)
+        return decide(STACK_WAIT);
+    if (o->only_writer != nullptr)
+        return stay(STACK_HOLD(DATA), o->only_writer);
     if (o->converting != nullptr)
         return stay(STACK_HOLD(DATA), o->converting);
     if (o->refused != nullptr)

@@ -12,6 +12,7 @@ struct stack_observations {       /* names are those of services, borrowed; NULL
     enum stack_finding finding;   /* on all services together */
     bool is_overdue;              /* nothing has made progress for StackAttempt.patience_ns */
     bool changes_work;            /* those that the revision has changed do */
+    bool awaits_only_others;      /* likewise, and no service that is pending has a route */
     bool is_withdrawal;           /* the pass */
     bool has_failed;              /* the pass has ended so before */
     enum stack_route_fault route; /* if the answer of a route is the reason */
@@ -22,8 +23,10 @@ struct stack_observations {       /* names are those of services, borrowed; NULL
     bool is_restored;      /* the cluster's state, during the pass */
     bool is_not_caused;    /* by this revision */
     const char *stated_by; /* it has failed, and its failure action is "pause" or "continue" */
-    const char *migrating; /* a step that runs */
-    const char *writing;   /* a task that would be replaced is still starting, and keeps writing */
+    const char
+        *migrating;      /* a step that runs, or another migration that a withdrawal would affect */
+    const char *writing; /* a task that would be replaced is still starting, and may be writing */
+    const char *only_writer; /* likewise, and the writes are known to be its own */
     const char
         *converting; /* it may have converted its data, and cannot stay while the others return */
     const char *refused; /* the checks of data refuse its return */

@@ -10,6 +10,7 @@
 #include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
+#include "manager/view/stack/migration.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/record.h"
 #include "manager/volume/shared_mount.h"
@@ -170,23 +171,71 @@ static Swarm__V1__TaskStatus__Writes writes_of(const struct view *v, const struc
     if (!local_volume_task_has_run(t->t) ||
         !spec_is_current(view_task_spec(t, nullptr), t->service->s->spec))
         return WRITES(NOTHING);
-    if (status_state(t->t) != SWARM__V1__TASK_STATE__TASK_RUNNING &&
+    if (status_state(t->t) != SWARM__V1__TASK_STATE__TASK_RUNNING && !stack_writes_are_stale(t) &&
         t->t->status->writes != WRITES(UNKNOWN))
         return t->t->status->writes;
     return is_on_data(v, t) ? WRITES(UNKNOWN) : WRITES(NOTHING);
 }
 
-/* A server that answers with errors has finished its start, and may write for each request of its check. */
-static bool is_writing(const struct view *v, const struct view_service *s)
+/* Its process may run before the leader hears of it. With an error, its node says that it does not. */
+static bool is_about_to_run(const struct view *v, const struct view_task *t)
 {
-    service_each_task(t, s)
+    return stack_task_is_under_way(t) && !local_volume_task_has_run(t->t) &&
+           t->t->status->err[0] == '\0' &&
+           spec_is_current(view_task_spec(t, nullptr), t->service->s->spec) && is_on_data(v, t);
+}
+
+static bool write_same_data(const struct local_volumes *a, const struct local_volumes *b)
+{
+    for (size_t i = 0; i < a->n; i++) {
+        for (size_t k = 0; k < b->n; k++) {
+            if ((a->flags[i] & b->flags[k] & LOCAL_WRITABLE) != 0 &&
+                strcmp(a->names[i], b->names[k]) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* The node sees that files change, but not which task changes them. */
+static bool has_other_writer(const struct view *v, const struct view_task *t)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes own = { 0 };
+
+    if (t->node == nullptr)
+        return false;
+    local_data_of(v, t, &own);
+    node_each_task(other, t->node)
     {
-        if (status_state(t->t) == SWARM__V1__TASK_STATE__TASK_STARTING && status_wanted(t->t) &&
-            !view_task_is_away(t) && status_reason(t->t) != SW_REASON_WRONG_ANSWER &&
-            (writes_of(v, t) == WRITES(ONGOING) || writes_of(v, t) == WRITES(UNKNOWN)))
+        SW_CLEANUP(local_volumes_fini) struct local_volumes its = { 0 };
+
+        if (other->service == nullptr ||
+            status_state(other->t) != SWARM__V1__TASK_STATE__TASK_RUNNING)
+            continue;
+        local_data_of(v, other, &its);
+        if (write_same_data(&own, &its))
             return true;
     }
     return false;
+}
+
+/* A server that answers with errors has finished its start, and may write for each request of its check. */
+static void note_writing(const struct view *v, const struct view_service *s,
+                         struct stack_withdrawal *w)
+{
+    service_each_task(t, s)
+    {
+        const bool is_starting = status_state(t->t) == SWARM__V1__TASK_STATE__TASK_STARTING &&
+                                 status_wanted(t->t) && !view_task_is_away(t) &&
+                                 status_reason(t->t) != SW_REASON_WRONG_ANSWER;
+        const Swarm__V1__TaskStatus__Writes writes =
+            is_starting ? writes_of(v, t) : WRITES(NOTHING);
+
+        if (writes == WRITES(ONGOING) || writes == WRITES(UNKNOWN) || is_about_to_run(v, t))
+            w->writing = s->s->spec->annotations->name;
+        if (writes == WRITES(ONGOING) && w->only_writer == nullptr && !has_other_writer(v, t))
+            w->only_writer = s->s->spec->annotations->name;
+    }
 }
 
 static bool may_have_written(const struct view *v, const struct view_service *s)
@@ -291,8 +340,8 @@ void stack_withdrawal_plan(const struct stack_step *x, const char *failed,
     for (size_t i = 0; i < stack_manifest(x->view, x->stack, x->stack->target)->n_services; i++) {
         const struct view_service *s = changed_at(x, w, i);
 
-        if (s != nullptr && is_writing(x->view, s))
-            w->writing = s->s->spec->annotations->name;
+        if (s != nullptr)
+            note_writing(x->view, s, w);
     }
     w->refused = check_data(x, w);
 }

@@ -14,7 +14,7 @@ struct stack_withdrawal {     /* {0} is empty; release it with stack_withdrawal_
     uint64_t manifest;     /* of @draft, once it is stored */
 
     /* As in struct stack_observations. They are borrowed from the view or from this struct. */
-    const char *writing, *converting, *refused;
+    const char *writing, *only_writer, *converting, *refused;
 };
 
 /** stack_withdrawal_plan() - fill the empty @w, for a failure of the service @failed or of "". */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * migration.c - a deploy waits while it could end a running migration, or restart the database under it.
+ * migration.c - a deploy waits, and a rollback is refused, while it could end a running migration, or restart the database under it.
  *
  * The request is not stored meanwhile: its client repeats it. So the deploy that has started the migration goes on, and tasks are restarted as usual. */
 #include "manager/view/stack/migration.h"
@@ -34,18 +34,20 @@ static bool changes(const struct stack_request *r, const struct view_service *s)
     return false;
 }
 
-static bool changes_it_or_a_dependency(const struct stack_request *r, const struct view_service *s)
+/* A rollback does not run one that runs to completion. */
+static bool changes_a_dependency(const struct stack_request *r, const struct view_service *s)
 {
     const struct sw_labels labels = service_labels(s->s->spec);
     struct sw_dependencies all;
     struct sw_label_err ignored;
-    bool found = changes(r, s);
+    bool found = false;
 
     (void)sw_dependencies_parse(&labels, &all, &ignored);
     for (size_t i = 0; i < all.n && !found; i++) {
         const struct view_service *other = view_service_by_name(r->a->view, all.v[i].service);
 
-        found = other != nullptr && changes(r, other);
+        found = other != nullptr && changes(r, other) &&
+                (r->kind == STACK_KIND(DEPLOY) || !stack_runs_to_completion(r->a->view, other));
     }
     return found;
 }
@@ -64,6 +66,22 @@ static void refuse(struct stack_request *r, const struct view_task *t)
     api_put_flag(json_array_get(r->refusals, json_array_size(r->refusals) - 1), "IsRunning", true);
 }
 
+/* @target: the revision that the stack has; NULL without a record, and then no service is a step. */
+static bool must_wait(const struct stack_request *r, const Swarm__V1__StackRevision *target,
+                      const struct view_service *s)
+{
+    const bool is_step = target != nullptr && stack_is_step(r->a->view, s->s);
+
+    /* It leaves a running step alone. */
+    if (r->kind == STACK_KIND(ROLLBACK))
+        return (!is_step && changes(r, s)) || changes_a_dependency(r, s);
+    /* So does the repetition of a revision. The file of a step need not name the services that it uses. */
+    if (is_step)
+        return stack_draft_fingerprint(&r->draft) != target->fingerprint;
+    return docker_json_bool(r->body, "Project", false) &&
+           (changes(r, s) || changes_a_dependency(r, s));
+}
+
 void stack_check_migrations(struct stack_request *r)
 {
     const struct view *v = r->a->view;
@@ -72,19 +90,16 @@ void stack_check_migrations(struct stack_request *r)
         stack != nullptr ? stack_revision(stack, stack->target) : nullptr;
     SW_CLEANUP(keys_fini) struct keys all = { 0 };
 
-    if (target == nullptr || json_array_size(r->refusals) + json_array_size(r->missing) > 0)
+    /* A record without a target is that of a removal. */
+    if ((stack != nullptr && target == nullptr) ||
+        json_array_size(r->refusals) + json_array_size(r->missing) > 0)
         return;
     stack_list_services(v, r->name, &all);
     for (size_t i = 0; i < all.n; i++) {
         const struct view_service *s = view_service(v, all.v[i]);
         const struct view_task *t = stack_find_migration(v, s);
-        const bool is_step = t != nullptr && stack_is_step(v, s->s);
 
-        if (t == nullptr || !(is_step || docker_json_bool(r->body, "Project", false)))
-            continue;
-        /* To repeat a revision leaves a running step alone. Its file need not name the services that it uses. */
-        if (is_step ? stack_draft_fingerprint(&r->draft) != target->fingerprint
-                    : changes_it_or_a_dependency(r, s))
+        if (t != nullptr && must_wait(r, target, s))
             refuse(r, t);
     }
 }

@@ -78,7 +78,7 @@ enum { STACK_COMMIT_ITEMS = 1 };
 
 /* ---- migration.c ----------------------------------------------------------------------------- */
 
-/** stack_check_migrations() - unless the checked deploy @r has other refusals, add one with "IsRunning" for each migration that it must wait for. */
+/** stack_check_migrations() - unless the checked deploy or rollback @r has other refusals, add one with "IsRunning" for each migration that it must wait for. */
 void stack_check_migrations(struct stack_request *r);
 
 /* ---- rollback.c ------------------------------------------------------------------------------ */

@@ -230,7 +230,7 @@ static void step(void *arg)
             return;
         }
         stack_check_together(r);
-        if (r->kind == STACK_KIND(DEPLOY) && !r->is_dry_run && !s->copies)
+        if (r->kind != STACK_KIND(REMOVAL) && !r->is_dry_run && !s->copies)
             stack_check_migrations(r);
         /* A later deploy may have caused the refusals, as by collecting this one's files. */
         if (json_array_size(r->refusals) > 0 && stack_check_base(r, false, &err) < 0) {

@@ -369,10 +369,12 @@ static void change_stop_or_removal_by_hand_is_not_caused_by_the_revision(void **
     (void)state;
     model_scale(&f.m, web, 2);
     assert_int_equal(after_ms(7000), STACK_READY);
+    assert_false(t.verdict.is_modified);
     s = model_edit(&f.m, web);
     build_image(s, "by-hand:1");
     model_update(&f.m, s);
     (void)after_ms(0);
+    assert_true(t.verdict.is_modified);
     (void)fail_task(web);
     (void)after_ms(0);
     expect_failure("shop_web", "update paused", true);
@@ -431,6 +433,52 @@ static void crash(uint64_t service)
     }
     (void)fail_task(service);
     (void)after_ms(0);
+}
+
+static void restarts_of_a_side_service_are_no_progress(void **)
+{
+    const uint64_t side = add(build_service("shop_side", 1), false), web = deploy_web();
+    int64_t progress_ns;
+
+    t.stack.good_pass = t.stack.pass;
+    next_pass();
+    change_image(web);
+    (void)after_ms(7000);
+    progress_ns = t.verdict.progress_ns;
+    model_report(&f.m, model_in_slot(&f.m, side, 1), TASK_STATE(COMPLETE));
+    (void)after_ms(10000);
+    assert_int_equal(model_count(&f.m, side, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 1);
+    assert_int_equal(t.verdict.progress_ns, progress_ns);
+}
+
+static void changes_have_worked_while_a_side_service_without_a_route_is_pending(void **state)
+{
+    for (int has_route = 0; has_route < 2; has_route++) {
+        Swarm__V1__Service *s;
+        uint64_t side, web;
+
+        (void)teardown(state);
+        (void)setup(state);
+        s = build_service("shop_side", 1);
+        build_restart(s, RESTART(ANY), MODEL_S(60), 0, 0);
+        if (has_route)
+            build_label(s, "swarm.route", "shop.example.org,port=80");
+        side = add(s, false);
+        web = add(build_service("shop_web", 1), false);
+        begin();
+        (void)after_ms(7000);
+        t.stack.good_pass = t.stack.pass;
+        next_pass();
+        change_image(web);
+        (void)after_ms(0);
+        (void)fail_task(side);
+        assert_int_equal(after_ms(1000), STACK_PENDING);
+        assert_false(t.verdict.awaits_only_others);
+        assert_int_equal(after_ms(7000), STACK_PENDING);
+        assert_true(t.verdict.changes_work);
+        assert_int_equal(t.verdict.awaits_only_others, !has_route);
+        assert_int_equal(t.verdict.removal_is_due, !has_route);
+    }
 }
 
 static void no_failure_counts_while_a_new_dependency_does_not_listen(void **)
@@ -928,6 +976,8 @@ int main(void)
         TEST(change_stop_or_removal_by_hand_is_not_caused_by_the_revision),
         TEST(disconnected_node_makes_its_services_pending),
         TEST(sick_side_service_fails_the_stack_only_once_the_changes_are_judged),
+        TEST(restarts_of_a_side_service_are_no_progress),
+        TEST(changes_have_worked_while_a_side_service_without_a_route_is_pending),
         TEST(no_failure_counts_while_a_new_dependency_does_not_listen),
         TEST(unhealthy_task_with_data_fails_once_it_has_stopped_writing),
         TEST(route_fails_without_https),

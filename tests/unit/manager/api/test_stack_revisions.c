@@ -1039,6 +1039,193 @@ static void deploy_waits_for_another_service_only_if_that_had_run_to_completion(
     assert_true(try_to_deploy(entry("migrate", "web:4", once), entry("web", "web:2", nullptr)));
 }
 
+/* Return: true if the revision is withdrawn, before its time is over. */
+static bool is_withdrawn_for(const char *name)
+{
+    struct stack_step x = begin_step();
+
+    stack_decide(
+        &x, &(struct stack_findings){ .finding = STACK_FAILED, .service = name, .text = "exit 1" },
+        false);
+    end_step(&x);
+    return stack()->attempt->is_withdrawn;
+}
+
+#define USES_DB "\"Labels\":{\"swarm.compose\":\"true\",\"swarm.depends-on\":\"db:started\"}"
+
+static void deploy_three(const char *db, const char *migrate, const char *web)
+{
+    submit(STACK_KIND(DEPLOY),
+           json_pack("{s:b,s:[o,o,o]}", "Project", true, "Services", entry("db", db, nullptr),
+                     entry("migrate", migrate, "{\"Spec\":{" USES_DB ON_FAILURE "}}"),
+                     entry("web", web, nullptr)));
+}
+
+static void withdrawal_waits_for_a_migration_that_is_no_step_if_it_affects_that(void **state)
+{
+    enum { NEITHER, ITSELF, ITS_DATABASE, CASES };
+
+    for (int changed = 0; changed < CASES; changed++) {
+        teardown(state);
+        setup(state);
+        deploy_three("db:1", "web:1", "web:1");
+        complete("migrate");
+        works();
+        if (changed != ITSELF) { /* the revision has worked while the task still runs */
+            deploy_three("db:1", "web:2", "web:1");
+            works();
+        }
+        deploy_three(changed == ITS_DATABASE ? "db:2" : "db:1", "web:2", "web:2");
+        assert_int_not_equal(task_of("migrate"), 0);
+        assert_int_equal(is_withdrawn_for("web"), changed == NEITHER);
+        if (changed != NEITHER) {
+            complete("migrate");
+            assert_true(is_withdrawn_for("web"));
+        }
+    }
+}
+
+static void rollback_does_not_restart_the_database_under_a_step(void **state)
+{
+    static const char step[] = "{\"IsStep\":true,\"Spec\":{" USES_DB ON_FAILURE "}}";
+
+    for (int changes_db = 0; changes_db < 2; changes_db++) {
+        teardown(state);
+        setup(state);
+        waits_for_migrations = true;
+        deploy(entry("db", "db:1", nullptr), entry("migrate", "web:1", step));
+        complete("migrate");
+        works();
+        deploy(entry("db", changes_db ? "db:2" : "db:1", nullptr), entry("migrate", "web:2", step));
+        assert_int_equal(try_to_submit(STACK_KIND(ROLLBACK), json_object()), !changes_db);
+        complete("migrate");
+        if (changes_db)
+            roll_back();
+        assert_string_equal(image_of("db"), "db:1");
+    }
+}
+
+static void first_deploy_of_a_stack_without_a_record_waits_for_its_migration(void **)
+{
+    static const char once[] = OF_PROJECT(ON_FAILURE);
+    struct txn *x;
+
+    waits_for_migrations = true;
+    deploy(entry("migrate", "web:1", once), nullptr);
+    complete("migrate");
+    deploy(entry("migrate", "web:2", once), nullptr);
+    x = model_begin(&m);
+    resource_each(r, m.view, RESOURCE_STACK) resource_delete(x, r);
+    resource_each(r, m.view, RESOURCE_STACK_MEMBER) resource_delete(x, r);
+    model_commit(&m, x);
+    assert_false(try_to_deploy(entry("migrate", "web:3", once), nullptr));
+    complete("migrate");
+    assert_true(try_to_deploy(entry("migrate", "web:3", once), nullptr));
+}
+
+static void worker_that_has_exited_once_is_no_migration_after_a_forced_update(void **)
+{
+    static const char worker[] = OF_PROJECT(ON_FAILURE);
+    Swarm__V1__Service *s;
+
+    waits_for_migrations = true;
+    deploy(entry("worker", "web:1", worker), nullptr);
+    complete("worker");
+    deploy(entry("worker", "web:2", worker), nullptr);
+    assert_false(try_to_deploy(entry("worker", "web:3", worker), nullptr));
+    s = model_edit(&m, service("worker")->o->key);
+    s->spec->task->force_update++;
+    model_update(&m, s);
+    pass(10);
+    assert_true(try_to_deploy(entry("worker", "web:3", worker), nullptr));
+}
+
+static void withdrawal_waits_for_the_first_report_of_a_task_on_data(void **)
+{
+    Swarm__V1__TaskStatus *status;
+    struct txn *x;
+    uint64_t task;
+
+    release_with("db:16", "web:1");
+    deploy(entry("db", "db:17", WITH_DATA), entry("web", "web:2", nullptr));
+    task = task_of("db");
+    x = model_begin(&m);
+    status = txn_edit_task(x, view_task(m.view, task))->status;
+    status->state = TASK_STATE(READY);
+    status->running_ns = 0;
+    status->pid = 0;
+    model_commit(&m, x);
+    assert_false(is_withdrawn_for("web"));
+    model_report(&m, task, TASK_STATE(RUNNING));
+    assert_true(is_withdrawn_for("web"));
+    apply();
+    assert_string_equal(image_of("db"), "db:17");
+    assert_string_equal(image_of("web"), "web:1");
+}
+
+static void last_report_of_a_node_that_is_down_does_not_show_that_nothing_was_written(void **state)
+{
+    for (int is_down = 0; is_down < 2; is_down++) {
+        uint64_t node;
+
+        teardown(state);
+        setup(state);
+        release_with("db:16", "web:1");
+        deploy(entry("db", "db:17", WITH_DATA), entry("web", "web:2", nullptr));
+        node = view_task(m.view, task_of("db"))->t->node;
+        report("db", TASK_STATE(STARTING), WRITES(NOTHING));
+        if (is_down)
+            model_node_state(&m, node, NODE_STATE(DOWN));
+        assert_int_equal(fails("db"), STACK_HOLD(NONE));
+        assert_string_equal(image_of("db"), is_down ? "db:17" : "db:16");
+    }
+}
+
+static void overdue_build_stays_only_if_the_writes_are_its_own(void **state)
+{
+    enum { ALONE, WITH_WORKER, NOT_KNOWN, CASES };
+
+    for (int how = 0; how < CASES; how++) {
+        teardown(state);
+        setup(state);
+        for (int i = 0; i < 2; i++) {
+            deploy(
+                database("web", (struct release){ .image = i ? "app:2" : "app:1", .is_own = true }),
+                entry("worker", "app:1", how == WITH_WORKER ? WITH_DATA : nullptr));
+            if (i == 0)
+                works();
+        }
+        report("web", TASK_STATE(STARTING), how == NOT_KNOWN ? WRITES(UNKNOWN) : WRITES(ONGOING));
+        assert_false(is_withdrawn_for("web"));
+        assert_int_equal(fails("web"), how == ALONE ? STACK_HOLD(DATA) : STACK_HOLD(NONE));
+        assert_string_equal(image_of("web"), how == ALONE ? "app:2" : "app:1");
+    }
+}
+
+static void revision_that_was_corrected_by_hand_has_not_worked(void **)
+{
+    struct stack_step x;
+
+    deploy(entry("web", "web:1", nullptr), nullptr);
+    works();
+    deploy(entry("web", "web:broken", nullptr), nullptr);
+    set_image_by_hand("web", "web:fix");
+    pass(10);
+    x = begin_step();
+    stack_decide(&x, &(struct stack_findings){ .finding = STACK_READY, .is_modified = true },
+                 false);
+    end_step(&x);
+    assert_int_equal(stack()->attempt->phase, STACK_PHASE(REMOVING));
+    assert_int_equal(stack()->good, 1);
+    assert_int_equal(stack_revision(stack(), 2)->result, STACK_RESULT(SUPERSEDED));
+    deploy(entry("web", "web:3", nullptr), nullptr);
+    assert_int_equal(fails("web"), STACK_HOLD(NONE));
+    assert_string_equal(image_of("web"), "web:fix");
+    works();
+    roll_back();
+    assert_string_equal(image_of("web"), "web:1");
+}
+
 static void step_that_starts_after_the_check_of_the_next_deploy_is_not_ended(void **)
 {
     uint64_t task;
@@ -1261,6 +1448,14 @@ int main(void)
         TEST(task_in_its_grace_period_uses_granted_time),
         TEST(deploy_waits_for_a_running_step_unless_it_repeats_the_revision),
         TEST(deploy_waits_for_another_service_only_if_that_had_run_to_completion),
+        TEST(withdrawal_waits_for_a_migration_that_is_no_step_if_it_affects_that),
+        TEST(rollback_does_not_restart_the_database_under_a_step),
+        TEST(first_deploy_of_a_stack_without_a_record_waits_for_its_migration),
+        TEST(worker_that_has_exited_once_is_no_migration_after_a_forced_update),
+        TEST(withdrawal_waits_for_the_first_report_of_a_task_on_data),
+        TEST(last_report_of_a_node_that_is_down_does_not_show_that_nothing_was_written),
+        TEST(overdue_build_stays_only_if_the_writes_are_its_own),
+        TEST(revision_that_was_corrected_by_hand_has_not_worked),
         TEST(step_that_starts_after_the_check_of_the_next_deploy_is_not_ended),
         TEST(every_listed_revision_that_has_worked_keeps_its_images),
         TEST(revision_without_its_image_is_refused_unless_a_registry_has_it),
