@@ -432,6 +432,18 @@ def test_sticky_client_keeps_its_task_also_one_that_was_added_later(rig, method)
         assert rig.get("/", f"Cookie: swarm_task={value}", method=method).headers["Set-Cookie"] == cookies[11]
 
 
+def test_cookie_of_an_update_expires_and_is_set_only_by_pages(rig):
+    rig.update(routes=[route("a.test", sticky=True, sticky_for_update=True)])
+    rig.table(task(12))
+    page = "/respond?Content-Type=text/html%3Bcharset=utf-8"
+    (cookie,) = rig.get(page).headers.get_all("Set-Cookie")
+    assert cookie.endswith("; Max-Age=60; Path=/; HttpOnly; SameSite=Lax; Secure")
+    sent = "Cookie: " + cookie.split(";")[0]
+    assert len(names(rig, sent)) == 1
+    assert rig.get(page, sent).headers["Set-Cookie"] == cookie
+    assert "Set-Cookie" not in rig.get("/respond?Content-Type=text/css").headers
+
+
 def test_challenge_is_answered_before_auth_and_redirects(rig):
     path = "/.well-known/acme-challenge/To-k_en"
     rig.update(challenges=[{"token": "To-k_en", "key_authorization": "To-k_en.print"}],

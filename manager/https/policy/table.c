@@ -155,7 +155,9 @@ static struct route_claim *claim_new(const struct view *v, const struct view_ser
     } else {
         set_options(c->route, &l->route);
         c->route->expected_status = (uint32_t)route_answers_expected(s->s);
-        c->route->sticky |= l->route.redirect[0] == '\0' && serves_two_releases(v, s->s);
+        c->route->sticky_for_update =
+            !l->route.sticky && l->route.redirect[0] == '\0' && serves_two_releases(v, s->s);
+        c->route->sticky |= c->route->sticky_for_update;
         c->is_valid = true;
     }
     return c;

@@ -202,6 +202,7 @@ static void write_flags(struct sw_buf *out, const Swarm__V1__HttpsRoute *r)
         { 'x', true }, /* field() fails on an empty field */
         { 'a', r->n_allow > 0 },
         { 'c', r->sticky },
+        { 'd', r->sticky_for_update },
         { 'e', r->n_request_headers > 0 },
         { 'f', r->n_response_headers > 0 },
         { 'h', r->hsts },
