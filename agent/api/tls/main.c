@@ -31,7 +31,7 @@
 
 struct options {
     struct tls_files files;
-    const char *request;
+    const char *request, *request_env, *server_name;
     int64_t sockets;
     int64_t log_level;
 };
@@ -70,6 +70,16 @@ static const struct sw_opt rows[] = {
       .at = offsetof(struct options, request),
       .arg = "TEXT",
       .help = "Instead, send this as a TLS client on standard input, and print the response" },
+    { .name = "request-env",
+      .type = SW_OPT_STRING,
+      .at = offsetof(struct options, request_env),
+      .arg = "NAME",
+      .help = "Like --request, but with the text of this environment variable" },
+    { .name = "server-name",
+      .type = SW_OPT_STRING,
+      .at = offsetof(struct options, server_name),
+      .arg = "HOST",
+      .help = "Server name (SNI) for that request" },
     { .name = "log-level",
       .type = SW_OPT_CHOICE,
       .at = offsetof(struct options, log_level),
@@ -205,8 +215,10 @@ int main(int argc, char **argv)
 
     if (!sw_conf_program(&conf, sw_version, argc, argv, &o, &status))
         return status;
+    if (o.request_env != NULL)
+        o.request = getenv(o.request_env);
     if (o.request != NULL)
-        return tls_request(o.request);
+        return tls_request(o.request, o.server_name);
     if (getsockopt(0, SOL_SOCKET, SO_TYPE, &type, &len) < 0 || type != SOCK_SEQPACKET ||
         o.files.ca == NULL || o.files.cert == NULL || o.files.key == NULL) {
         (void)fputs("swarm-tls: this program is started by swarmd; see swarmd's option --host\n"

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <signal.h>
+#include <stdint.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -27,15 +28,17 @@ static int exchange(SSL *ssl, const char *text)
     return write(STDOUT_FILENO, response, len) == (ssize_t)len ? 0 : 1;
 }
 
-int tls_request(const char *text)
+int tls_request(const char *text, const char *server_name)
 {
     SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
     SSL *ssl = ctx != NULL ? SSL_new(ctx) : NULL;
+    char *name = (char *)(uintptr_t)server_name; /* OpenSSL copies it */
     struct sw_err err;
     int status = 1;
 
     (void)signal(SIGPIPE, SIG_IGN);
-    if (ssl != NULL && SSL_set_fd(ssl, STDIN_FILENO) == 1 && fcntl(STDIN_FILENO, F_SETFL, 0) == 0 &&
+    if (ssl != NULL && (name == NULL || SSL_set_tlsext_host_name(ssl, name) == 1) &&
+        SSL_set_fd(ssl, STDIN_FILENO) == 1 && fcntl(STDIN_FILENO, F_SETFL, 0) == 0 &&
         tls_confine(&err) == 0)
         status = exchange(ssl, text);
     SSL_free(ssl);

@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "agent/container/ctr_priv.h"
 #include "agent/net/net_https.h"
@@ -19,6 +20,8 @@
 #include "common/io/work.h"
 #include "common/log/log.h"
 #include "common/rules/service/answer.h"
+
+#define REQUEST_VARIABLE "SWARM_CHECK_REQUEST"
 
 constexpr int TIMEOUT_MS = 60000;
 constexpr int SLICE_MS = 100;  /* between two looks for a cancellation */
@@ -37,7 +40,7 @@ struct ctr_ask {
     bool via_ingress;
     uint32_t addrs[NET_IFACE_MAX];
     size_t n_addrs;
-    char *request, *tls_program;
+    char *request, *tls_program, *server_name;
     int64_t deadline_ms; /* monotonic */
     uint32_t status;
 };
@@ -170,12 +173,32 @@ static uint32_t exchange(const struct ctr_ask *a, int fd, const char *request)
     return status > 0 ? (uint32_t)status : SW_ANSWER_NOT_HTTP;
 }
 
-/* swarmd has no TLS code, and must not run any on the bytes of a container. */
+/* Return: @entry and our own environment. Release only the array, with sw_free(). */
+static const char **environment_with(const char *entry)
+{
+    const char **env;
+    size_t n = 0;
+
+    while (environ[n] != nullptr)
+        n++;
+    env = sw_calloc(n + 2, sizeof(*env));
+    env[0] = entry;
+    for (size_t i = 0; i < n; i++)
+        env[i + 1] = environ[i];
+    return env;
+}
+
+/* swarmd has no TLS code, and must not run any on the bytes of a container. A header field of the request can have a token,
+ * and every user can read the arguments of a process. */
 static uint32_t exchange_with_tls(const struct ctr_ask *a, int fd, const char *request)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
-    const char *const argv[] = { a->tls_program, "--request", request, nullptr };
+    SW_CLEANUP(sw_free_ptr) char *entry = sw_asprintf(REQUEST_VARIABLE "=%s", request);
+    SW_CLEANUP(sw_free_ptr) const char **env = environment_with(entry);
+    const char *const argv[] = { a->tls_program,  "--request-env", REQUEST_VARIABLE,
+                                 "--server-name", a->server_name,  nullptr };
     const struct sw_run_options run = { .argv = argv,
+                                        .env = env,
                                         .input_fd = fd,
                                         .output = &output,
                                         .max_bytes = HEAD_BYTES,
@@ -229,6 +252,7 @@ static void ask_free(void *data)
 
     sw_free(a->request);
     sw_free(a->tls_program);
+    sw_free(a->server_name);
     sw_free(a);
 }
 
@@ -260,6 +284,7 @@ struct ctr_ask *ctr_ask(const struct ctr *ctr, const struct ctr_question *q,
     a->via_ingress = q->via_ingress;
     a->request = q->request != nullptr ? sw_strdup(q->request) : nullptr;
     a->tls_program = q->tls_program != nullptr ? sw_strdup(q->tls_program) : nullptr;
+    a->server_name = q->tls_program != nullptr ? sw_strdup(q->server_name) : nullptr;
     a->deadline_ms = sw_mono_ms() + TIMEOUT_MS;
     for (size_t i = 0; net != nullptr && i < net->n_ifaces; i++) {
         if (net->ifaces[i].ingress == q->via_ingress && net->ifaces[i].addr != 0)

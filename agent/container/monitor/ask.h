@@ -18,6 +18,7 @@ struct ctr_question { /* the texts are copied */
      * nullptr: nothing is sent, and the program only has to accept(2) the connection. */
     const char *request;
     const char *tls_program; /* the path of swarm-tls if the port needs TLS; or nullptr */
+    const char *server_name; /* for TLS */
 };
 
 /**

@@ -46,13 +46,15 @@ static void on_listener(void *arg, const struct sock_diag_listener *l)
 }
 
 /* One request keeps a connection busy in only one direction. A client that sends one request after another, like a pool of
- * database connections, would never be done. A response in the jiffy of its request leaves the order unknown. */
+ * database connections, would never be done. A response in the jiffy of its request leaves the order unknown.
+ * A client that has closed its connection without a response has given up, as those of a task that hangs do. */
 static bool has_long_request(const struct ctr_listening_query *q, const struct sock_diag_conn *c)
 {
     const int64_t since_ms = q->waited_ms - DRAINED_MS;
 
     if (c->received_ms < c->sent_ms)
-        return c->sent_ms >= since_ms && c->received_ms < q->waited_ms + q->grace_ms;
+        return !c->peer_closed && c->sent_ms >= since_ms &&
+               c->received_ms < q->waited_ms + q->grace_ms;
     return c->received_ms >= since_ms && (c->sent_ms < PAUSE_MAX_MS || c->has_unacked_data);
 }
 

@@ -63,6 +63,7 @@ static void scan_one(void *arg, struct nlmsghdr *h)
         .peer_port = ntohs(m->id.idiag_dport),
         .mark = a[INET_DIAG_MARK] != NULL ? nla_get_u32(a[INET_DIAG_MARK]) : 0,
         .closed = (SW_BIT(m->idiag_state) & CLOSED) != 0 && info.tcpi_notsent_bytes == 0,
+        .peer_closed = (SW_BIT(m->idiag_state) & STATE(CLOSE_WAIT)) != 0,
         .has_unacked_data = m->idiag_wqueue > 1, /* the FIN counts as a byte */
         .owes_reply =
             info.tcpi_data_segs_out == 0 || info.tcpi_last_data_recv <= info.tcpi_last_data_sent,

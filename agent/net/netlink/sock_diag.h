@@ -14,7 +14,8 @@ struct sock_diag_conn {
     struct sw_ip local, peer;
     uint16_t local_port, peer_port;
     uint32_t mark;
-    bool closed; /* the local FIN has been sent, and so has all data before it */
+    bool closed;      /* the local FIN has been sent, and so has all data before it */
+    bool peer_closed; /* CLOSE_WAIT */
     bool has_unacked_data;
     bool owes_reply; /* no data was sent in a later jiffy than the last was received */
     bool

@@ -12,7 +12,7 @@
 
 constexpr int64_t SW_ANSWER_LASTS_NS = 10 * SW_NS_PER_S; /* of 500, which are a broken release */
 constexpr int64_t SW_ANSWER_SILENT_NS =
-    5 * SW_NS_PER_S; /* after which SW_ANSWER_NONE is reported */
+    5 * SW_NS_PER_S; /* after which SW_ANSWER_LATE is reported */
 
 /* The values below those of HTTP. They are stored. */
 enum sw_answer : uint32_t {
@@ -20,6 +20,7 @@ enum sw_answer : uint32_t {
     SW_ANSWER_REFUSED = 1,
     SW_ANSWER_ACCEPTED = 2, /* a connection without a request */
     SW_ANSWER_NOT_HTTP = 3, /* the connection was closed, or the response has no status line */
+    SW_ANSWER_LATE = 4,     /* the first try is still in progress */
 };
 
 enum sw_answer_class : uint8_t {

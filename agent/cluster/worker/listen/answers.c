@@ -57,6 +57,7 @@ static struct entry *take_entry(struct answers *all, const struct check *c, int6
     e = sw_malloc(sizeof(*e));
     *e = (struct entry){ .all = all, .answer = SWARM__V1__TASK_ANSWER__INIT, .began_ns = now_ns };
     e->answer.port = c->port;
+    e->answer.status = SW_ANSWER_LATE;
     e->answer.route = sw_strdup(c->route);
     return e;
 }
@@ -109,7 +110,8 @@ static void begin_check(struct entry *e, const struct check *c, const struct ans
     const struct ctr_question q = { .port = c->port,
                                     .via_ingress = c->via_ingress,
                                     .request = c->request,
-                                    .tls_program = program };
+                                    .tls_program = program,
+                                    .server_name = c->host };
 
     if (c->is_listening && (program != nullptr || !c->has_tls))
         e->ask = ctr_ask(in->ctr, &q, on_asked, e);

@@ -22,7 +22,7 @@ struct answers_input { /* all borrowed for the call */
 };
 
 struct answers_result {                            /* borrowed until the next step */
-    Swarm__V1__TaskAnswer *v[SW_TASK_ANSWERS_MAX]; /* SW_ANSWER_NONE where none has arrived yet */
+    Swarm__V1__TaskAnswer *v[SW_TASK_ANSWERS_MAX]; /* SW_ANSWER_LATE where none has arrived yet */
     size_t n;
     bool is_complete; /* each has arrived, or has been awaited for SW_ANSWER_SILENT_NS */
     bool is_final;    /* nothing is in progress or will be repeated */

@@ -92,6 +92,7 @@ void checks_list(const Swarm__V1__AssignedTask *t, const struct ctr_listening *f
             .has_tls = r.protocol == SW_ROUTE_HTTPS,
             .is_listening = awaited_ports_include(found->ports, found->n, r.port),
             .route = sw_strdup(r.name),
+            .host = host_of(&r),
             .request = request_of(&r),
         };
     }
@@ -110,6 +111,7 @@ void checks_fini(struct checks *all)
 {
     for (struct check *c = all->v; c < all->v + all->n; c++) {
         sw_free(c->route);
+        sw_free(c->host);
         sw_free(c->request);
     }
     all->n = 0;

@@ -17,6 +17,7 @@ struct check {
     bool via_ingress, has_tls;
     bool is_listening;
     char *route;   /* its name; "" for a connection without a request */
+    char *host;    /* that a visitor would ask for; nullptr without a request */
     char *request; /* as ctr_question.request */
 };
 

@@ -1,6 +1,9 @@
 swarm_test(test_container_record SOURCES test_record.c USES agent_container)
 swarm_test(test_container_wal SOURCES test_wal.c USES agent_container)
 swarm_test(test_container_changes SOURCES test_changes.c USES agent_container)
+swarm_test(test_container_monitor SOURCES test_monitor.c USES agent_container)
+target_link_options(test_container_monitor PRIVATE -Wl,--wrap=ns_foreign,--wrap=ns_enter,--wrap=ns_leave
+    -Wl,--wrap=net_result_of,--wrap=ctr_has_no_interfaces,--wrap=sock_diag_listeners,--wrap=sock_diag_visit)
 
 # These use the fake sandbox, network and clock of the worker's tests.
 set(world ${CMAKE_SOURCE_DIR}/tests/unit/agent/cluster/worker)
