@@ -107,7 +107,8 @@ bool assign_differs(const Swarm__V1__Task *before, const Swarm__V1__Task *after)
     if (before->desired != after->desired || before->node != after->node ||
         before->n_networks != after->n_networks || before->n_ports != after->n_ports)
         return true;
-    if (before->question != after->question || !pb_equal(before->expectation, after->expectation))
+    if (before->question != after->question || before->n_awaited_ports != after->n_awaited_ports ||
+        !pb_equal(before->expectation, after->expectation))
         return true;
     if (strcmp(before->restart_wait, after->restart_wait) != 0 ||
         before->n_decides_files != after->n_decides_files)

@@ -135,14 +135,24 @@ bool route_check_before(struct stack_step *x)
     return txn_len(x->txn) > 0;
 }
 
+static bool has_late_answer(const Swarm__V1__TaskStatus *status)
+{
+    for (size_t i = 0; i < status->n_answers; i++) {
+        if (status->answers[i]->status == SW_ANSWER_LATE)
+            return true;
+    }
+    return false;
+}
+
 static void collect_before(const struct view *v, Swarm__V1__StackRouteCheck *c)
 {
     for (size_t i = c->n_asked; i-- > 0;) {
         const struct view_task *t = view_task(v, c->asked[i]);
+        const bool has_answered = t != nullptr && t->t->status->answered >= c->before_ns;
 
-        if (t != nullptr && t->t->status->answered >= c->before_ns)
+        if (has_answered)
             keep_answers(c, t->t->status);
-        else if (t != nullptr && !status_ended(t->t))
+        if (t != nullptr && !status_ended(t->t) && (!has_answered || has_late_answer(t->t->status)))
             continue;
         c->asked[i] = c->asked[--c->n_asked];
     }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A release is judged by its answers. No service here has a health check."""
+"""A release is judged by its answers. Only one service here has a health check."""
 import concurrent.futures
 import json
 import time
@@ -15,7 +15,7 @@ from helpers.project_folder import write
 PAGE = r'''#!/bin/sh
 echo "$REQUEST_URI $HTTP_HOST $HTTP_USER_AGENT" >>/requests
 [ "$QUERY_STRING" != slow ] || sleep 7
-printf 'HTTP/1.0 %s Status\r\nContent-Type: text/plain\n\n%s' "$(cat /status)" "$RELEASE"'''
+printf 'HTTP/1.0 %s Status\r\nContent-Type: text/html\n\n%s' "$(cat /status)" "$RELEASE"'''
 SERVE = 'trap "exit 0" TERM; httpd -f -p {address} -h /w & wait'
 
 
@@ -130,6 +130,30 @@ def renamed_service_takes_the_route_when_it_works(p):
         p.https.expect(p.host, "2")
 
 
+def renamed_service_with_a_volume_keeps_visitors_waiting(p):
+    keys = {"route": p.host, "volumes": ["data:/data"]}
+    p.deploy(web=server(1, **keys), top={"volumes": {"data": {}}})
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        deploy = pool.submit(p.deploy, site=server(2, before="sleep 8;", **keys), top={"volumes": {"data": {}}})
+        wait_for("the new service", lambda: p.name + "_site" in swarm(p.lab, "service", "ls").stdout, 60)
+        wait_for("the wait", lambda: [t for t in p.lab.tasks(p.name + "_site")
+                                      if t["Status"].get("Reason") == "not-listening"], 60)
+        connection = p.https.connect(p.host, timeout=60)
+        connection.request("GET", "/")
+        response = connection.getresponse()
+        assert (response.status, response.read()) == (200, b"2")
+        deploy.result()
+
+
+def healthy_task_reaches_its_own_service_before_it_has_answered(p):
+    keys = {"volumes": ["data:/data"], "healthcheck": {"test": ["CMD", "true"], "interval": "1s"}}
+    p.deploy(web=server(1, route=p.host, **keys), top={"volumes": {"data": {}}})
+    own_request = "(until timeout 2 wget -O- http://web/ 2>&1 | grep 503; do sleep 1; done; echo 200 >/status) &"
+    p.deploy("--detach", web=server(2, 503, p.host, own_request, **keys), top={"volumes": {"data": {}}})
+    wait_for("the deploy", lambda: p.results() == ["worked"] * 2, 30)
+    assert p.https.get(p.host).text == "2"
+
+
 def renamed_network_loses_no_request(p):
     def deploy(release, network):
         p.deploy(front=front(p.host, network), app=server(release, expose=[80], networks=[network], before="sleep 1;"),
@@ -144,6 +168,7 @@ def visitor_stays_with_one_release_during_an_update(p):
     assert "Set-Cookie" not in p.https.get(p.host).headers
     p.deploy("--detach", web=server(2, route=p.host, deploy={"replicas": 2, "update_config": {"delay": "8s"}}))
     page = p.https.expect(p.host, "2")
+    assert "; Max-Age=60;" in page.headers["Set-Cookie"]
     cookie = {"Cookie": page.headers["Set-Cookie"].split(";")[0]}
     assert {p.https.get(p.host, headers=cookie).text for _ in range(6)} == {"2"}
     wait_for("the end of the update", lambda: "Set-Cookie" not in p.https.get(p.host).headers, 60)
@@ -164,6 +189,8 @@ SCENARIOS = [error_of_a_new_task_is_withdrawn_unseen, error_behind_an_unchanged_
              route_that_has_failed_before_fails_the_deploy_but_blocks_no_release,
              slow_start_with_503_keeps_visitors_waiting, option_and_label_change_the_request,
              server_on_its_host_name_is_reached, renamed_service_takes_the_route_when_it_works,
+             renamed_service_with_a_volume_keeps_visitors_waiting,
+             healthy_task_reaches_its_own_service_before_it_has_answered,
              renamed_network_loses_no_request, visitor_stays_with_one_release_during_an_update,
              request_in_progress_gets_the_grace_period]
 

@@ -4,9 +4,12 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/service/answer.h"
 #include "common/rules/service/project_labels.h"
+#include "common/rules/task_status.h"
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/view/stack/port_handover.h"
+#include "proto/answer_list.h"
 #include "proto/pb.h"
 
 constexpr unsigned EXAMPLES_MAX = 64; /* recent tasks of a service that are looked at */
@@ -127,24 +130,89 @@ void predecessor_pass_on(struct orch_step *x, struct svc *s, uint64_t slot_id, S
     }
 }
 
+/* An answer that is late says nothing yet, so the earlier one remains. Return: false if there is such an answer. */
+static bool take_answers(Swarm__V1__TaskExpectation *to, const Swarm__V1__TaskExpectation *earlier,
+                         const Swarm__V1__TaskStatus *old)
+{
+    bool is_complete = true;
+
+    set_answers(to, nullptr, 0);
+    for (size_t i = 0; i < old->n_answers; i++) {
+        const Swarm__V1__TaskAnswer *a = old->answers[i];
+
+        if (a->status == SW_ANSWER_LATE) {
+            is_complete = false;
+            a = answer_find(earlier->answers, earlier->n_answers, a->route, a->port);
+        }
+        if (a != nullptr)
+            pb_add(&to->n_answers, &to->answers, pb_clone(a));
+    }
+    return is_complete;
+}
+
+/* The awaited ports can be days old, and include one that was open for a moment, like a passive port of FTP.
+ * Return: the number of those that @old still has, which are written to @out. */
+static size_t list_open_ports(const Swarm__V1__Task *t, const Swarm__V1__TaskStatus *old,
+                              uint32_t out[static SW_TASK_LISTENING_MAX])
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < t->n_awaited_ports; i++) {
+        for (size_t k = 0; k < old->n_listening && n < SW_TASK_LISTENING_MAX; k++) {
+            if (old->listening[k] == t->awaited_ports[i])
+                out[n++] = old->listening[k];
+        }
+    }
+    return n;
+}
+
+/* @old: the task that was asked, or nullptr if it has been deleted. */
+static void update_task(struct slot_eval *v, struct entry *e, const Swarm__V1__Task *old,
+                        bool awaits_answers)
+{
+    const bool has_answered = old != nullptr && old->status->answered == old->question;
+    const bool is_over = old == nullptr || slot_is_over(v->x, old);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__TaskExpectation *next = nullptr;
+    uint32_t ports[SW_TASK_LISTENING_MAX];
+    bool is_complete, has_closed_port;
+    Swarm__V1__Task *t;
+    size_t n_ports;
+
+    if (!has_answered && !is_over)
+        return;
+    next = pb_clone(e->t->expectation);
+    is_complete = old == nullptr || take_answers(next, e->t->expectation, old->status) || is_over;
+    n_ports = has_answered ? list_open_ports(e->t, old->status, ports) : 0;
+    /* If there is a task of the new specification, the ports are its own. */
+    has_closed_port = n_ports > 0 && n_ports < e->t->n_awaited_ports &&
+                      find_example(v->x, v->svc, true) == nullptr;
+    if (!(awaits_answers && is_complete) && !has_closed_port && pb_equal(next, e->t->expectation))
+        return;
+    if (is_complete)
+        next->asked = 0;
+    t = txn_edit_task(v->x->txn, e->vt);
+    pb_free(t->expectation);
+    t->expectation = sw_steal(next);
+    if (has_closed_port) {
+        memcpy(t->awaited_ports, ports, n_ports * sizeof(*ports));
+        t->n_awaited_ports = n_ports;
+    }
+    e->t = t;
+}
+
 void predecessor_update(struct slot_eval *v)
 {
     for (struct entry *e = v->e; e < v->e + v->n; e++) {
         const enum sw_task_reason reason = status_reason(e->t);
+        const bool awaits_answers =
+            reason == SW_REASON_NOT_ANSWERING || reason == SW_REASON_WRONG_ANSWER;
         const struct view_task *old;
-        Swarm__V1__Task *t;
 
         if (e->t->expectation == nullptr || e->t->expectation->asked == 0 || !status_wanted(e->t) ||
-            (reason != SW_REASON_NOT_ANSWERING && reason != SW_REASON_WRONG_ANSWER))
+            !(awaits_answers || reason == SW_REASON_NOT_LISTENING ||
+              reason == SW_REASON_NOT_HEALTHY_YET))
             continue;
         old = view_task(v->x->view, e->t->expectation->asked);
-        if (old != nullptr && old->t->status->answered != old->t->question &&
-            !slot_is_over(v->x, old->t))
-            continue;
-        t = txn_edit_task(v->x->txn, e->vt);
-        t->expectation->asked = 0;
-        if (old != nullptr)
-            set_answers(t->expectation, old->t->status->answers, old->t->status->n_answers);
-        e->t = t;
+        update_task(v, e, old != nullptr ? old->t : nullptr, awaits_answers);
     }
 }

@@ -3,7 +3,8 @@
  *
  * The *predecessor* is the newest task of the slot that has run, or for a new slot any task that serves. If it still
  * serves in the same slot, its node is asked for fresh answers while the new task is prepared. Those are copied only if
- * the new task waits for them, so a good release causes no further write. agent/cluster/worker/README.md has the rest. */
+ * the new task waits for them, or if it waits for a port or its health check and they have changed. A good release therefore
+ * usually causes no further write. agent/cluster/worker/README.md has the rest. */
 #ifndef SWARM_MANAGER_SERVICE_ORCHESTRATOR_PREDECESSOR_H
 #define SWARM_MANAGER_SERVICE_ORCHESTRATOR_PREDECESSOR_H
 

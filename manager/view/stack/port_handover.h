@@ -16,7 +16,7 @@ const Swarm__V1__StackHandover *stack_handover_at(const Swarm__V1__Stack *stack,
 /** stack_handover_from() - the one of the removed service with the key @service, or NULL. */
 const Swarm__V1__StackHandover *stack_handover_from(const Swarm__V1__Stack *stack,
                                                     uint64_t service);
-/** stack_handover_to() - the latest one whose port the service @s of a stack takes, or NULL. */
+/** stack_handover_to() - the latest one whose port, or else whose route, the service @s of a stack takes, or NULL. */
 const Swarm__V1__StackHandover *stack_handover_to(const struct view *v,
                                                   const Swarm__V1__Service *s);
 /** stack_ports_clash() - true if two services cannot have these ports. */

@@ -109,6 +109,10 @@ void readiness_judge(const struct readiness_input *in, struct readiness *out)
         out->reason = SW_REASON_NOT_ANSWERING;
         sw_buf_puts(&out->text, "waiting for it to answer as the previous task did: ");
         sw_answer_describe(worse->route, worse->port, worse->status, &out->text);
+        if (worse->route[0] != '\0' &&
+            (worse->status == SW_ANSWER_LATE || worse->status == SW_ANSWER_NONE))
+            sw_buf_puts(&out->text, "; if that page requests its own public URL, name another "
+                                    "with the route's option check");
     } else if (port != 0) {
         out->lacks_port = true;
         sw_buf_printf(&out->text, "; it did not listen on port %u within %s", port, limit);

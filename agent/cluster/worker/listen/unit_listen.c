@@ -153,9 +153,11 @@ static bool may_await_peer(const struct unit *u)
 
 static void report_ports(struct unit *u, const struct readiness_input *in)
 {
+    /* Its page may send a request to its own service. */
+    const bool is_healthy = task_is_healthy(u->task) && task_awaits_readiness(u->task);
     struct ctr_listening selected;
 
-    if (!is_running(u) && ((in->has_health_check && !may_await_peer(u)) ||
+    if (!is_running(u) && ((in->has_health_check && !is_healthy && !may_await_peer(u)) ||
                            (task_awaits_readiness(u->task) && awaits_accept(in->answers)) ||
                            awaited_ports_missing(in->task, in->status, in->found) != 0))
         return;

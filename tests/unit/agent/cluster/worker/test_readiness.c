@@ -198,6 +198,18 @@ static void nothing_is_required_that_the_old_task_did_not_do(void **)
     assert_false(f.result.is_complete);
     (void)after(5100);
     assert_true(f.result.is_complete && !f.result.is_final);
+    assert_int_equal(f.result.v[0]->status, SW_ANSWER_LATE);
+    f.status = SW_ANSWER_NONE; /* the request has timed out */
+    (void)after(100);
+    assert_int_equal(f.result.v[0]->status, SW_ANSWER_NONE);
+}
+
+static void silent_route_names_the_option_check(void **)
+{
+    route_answered(200);
+    f.status = SILENT;
+    assert_int_equal(after(1000), SW_REASON_NOT_ANSWERING);
+    assert_non_null(strstr(sw_buf_str(&f.readiness.text), "the route's option check"));
 }
 
 static void expected_status_is_good(void **)
@@ -294,6 +306,7 @@ static void only_routes_get_requests(void **)
         "GET / HTTP/1.1\r\nHost: swarm-check.a.test\r\nUser-Agent: swarm-check\r\n"
         "Accept: */*\r\nConnection: close\r\nX-Forwarded-Host: swarm-check.a.test\r\n"
         "X-Forwarded-Proto: https\r\nX-Forwarded-Prefix: /api\r\nx-tenant: 7\r\n");
+    assert_string_equal(all.v[0].host, "swarm-check.a.test");
     assert_ptr_equal(strstr(all.v[1].request, "GET /up?full=1 HTTP/1.1\r\nHost: b.test\r\n"),
                      all.v[1].request);
     assert_non_null(strstr(all.v[1].request, "X-Forwarded-Proto: http\r\n"));
@@ -311,6 +324,7 @@ int main(void)
         CASE(slow_start_is_waited_for_without_a_limit),
         CASE(errors_before_the_health_check_has_passed_do_not_count),
         CASE(nothing_is_required_that_the_old_task_did_not_do),
+        CASE(silent_route_names_the_option_check),
         CASE(expected_status_is_good),
         CASE(answer_of_the_old_task_is_awaited_for_a_limited_time),
         CASE(task_of_the_same_release_runs_anyway),
