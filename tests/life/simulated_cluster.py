@@ -46,7 +46,8 @@ class SimulatedContainer(Container):
         if creates and self.inside["Mounts"][target] == 0:  # nothing was written there yet
             self.cluster.ask(Task=self.task, Write=target)
             self.cluster.seen.clear()
-        return self.cluster.files[self.inside["Mounts"][target], self.subpaths.get(target, "") + path.removeprefix(target)]
+        below = self.subpaths.get(target, "") + path.removeprefix(target)
+        return self.cluster.files[self.inside["Mounts"][target], below]
 
     def rows(self, path: str) -> list[str]:
         return list(self.file(path, creates=False))
