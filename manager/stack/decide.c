@@ -194,6 +194,7 @@ void stack_decide(struct stack_step *x, const struct stack_findings *f, bool is_
                                     .awaits_only_others = f->awaits_only_others,
                                     .is_withdrawal = a->is_withdrawn,
                                     .has_failed = a->phase == STACK_PHASE(FAILED),
+                                    .is_modified = f->is_modified,
                                     .may_withdraw = a->is_project && !a->is_withdrawn };
     struct stack_verdict verdict;
 

@@ -24,6 +24,9 @@ bool stack_verdict_considers_return(const struct stack_observations *o)
 
 struct stack_verdict stack_verdict(const struct stack_observations *o)
 {
+    /* What works then is not the revision. */
+    if (o->has_failed && o->is_modified)
+        return decide(STACK_WAIT);
     if (o->finding == STACK_READY ||
         (o->changes_work && o->is_withdrawal && (fails(o) || o->has_failed)))
         return (struct stack_verdict){ .decision = STACK_ACCEPT, .has_worked = true };

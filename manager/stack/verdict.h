@@ -15,6 +15,7 @@ struct stack_observations {       /* names are those of services, borrowed; NULL
     bool awaits_only_others;      /* likewise, and no service that is pending has a route */
     bool is_withdrawal;           /* the pass */
     bool has_failed;              /* the pass has ended so before */
+    bool is_modified;             /* a service that it has changed was changed by hand since */
     enum stack_route_fault route; /* if the answer of a route is the reason */
     bool may_withdraw; /* the request asks for that, and the pass is not the withdrawal itself */
 

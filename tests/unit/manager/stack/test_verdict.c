@@ -19,6 +19,10 @@ static const struct {
     { { .finding = STACK_READY, .is_overdue = true, .has_failed = true },
       STACK_ACCEPT,
       STACK_HOLD(NONE) },
+    { { .finding = STACK_READY, .has_failed = true, .is_modified = true },
+      STACK_WAIT,
+      STACK_HOLD(NONE) },
+    { { .finding = STACK_READY, .is_modified = true }, STACK_ACCEPT, STACK_HOLD(NONE) },
     { { .finding = STACK_PAUSED, .is_overdue = true }, STACK_PAUSE, STACK_HOLD(NONE) },
     { { .finding = STACK_PENDING, .may_withdraw = true }, STACK_WAIT, STACK_HOLD(NONE) },
     { { BROKEN, .has_failed = true }, STACK_WAIT, STACK_HOLD(NONE) },
@@ -58,10 +62,12 @@ static const struct {
 static void first_row_that_applies_decides(void **)
 {
     for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++) {
-        const struct stack_verdict v = stack_verdict(&rows[i].o);
+        const struct stack_observations *o = &rows[i].o;
+        const struct stack_verdict v = stack_verdict(o);
+        const bool works = o->finding == STACK_READY || o->changes_work;
 
         if (v.decision != rows[i].decision || v.hold != rows[i].hold ||
-            v.has_worked != (rows[i].o.finding == STACK_READY || rows[i].o.changes_work))
+            v.has_worked != (works && !(o->has_failed && o->is_modified)))
             fail_msg("row %zu: decision %d, hold %d", i, v.decision, v.hold);
     }
 }
