@@ -12,8 +12,10 @@ static void answer(struct fixture *f, uint64_t task, uint32_t status)
     Swarm__V1__Task *t = txn_edit_task(x, view_task(f->m.view, task));
 
     if (t->status->n_answers == 0) {
+        sw_free(t->status->listening);
         t->status->listening = sw_calloc(1, sizeof(uint32_t));
-        t->status->listening[t->status->n_listening++] = 80;
+        t->status->listening[0] = 80;
+        t->status->n_listening = 1;
         pb_add(&t->status->n_answers, &t->status->answers,
                pb_new(&swarm__v1__task_answer__descriptor));
     }
