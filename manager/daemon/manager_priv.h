@@ -262,6 +262,7 @@ struct runner *manager_migration_new(struct manager *m);
 
 extern const struct leader_loop_ops address_loop_ops, observed_loop_ops;
 extern const struct leader_loop_ops stack_loop_ops, stack_converter_ops, stack_collector_ops;
+/* stack_loops_new() - the state of one of these three loops. @manager and @loop are borrowed, and must outlive it. */
 void *stack_loops_new(void *manager, struct leader_loop *loop);
 extern const struct leader_loop_ops claims_loop_ops;
 void *claims_loop_new(void *manager, struct leader_loop *loop);

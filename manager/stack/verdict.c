@@ -24,7 +24,7 @@ bool stack_verdict_considers_return(const struct stack_observations *o)
 
 struct stack_verdict stack_verdict(const struct stack_observations *o)
 {
-    /* What works then is not the revision. */
+    /* A failed revision stays failed if a user corrects one of its services by hand. */
     if (o->has_failed && o->is_modified)
         return decide(STACK_WAIT);
     if (o->finding == STACK_READY ||

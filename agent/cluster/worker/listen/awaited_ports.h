@@ -12,7 +12,9 @@
 #include "agent/container/monitor/listening.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
+/** awaited_ports_include() - true if @port is among the @n @ports, which are borrowed. */
 bool awaited_ports_include(const uint32_t *ports, size_t n, uint32_t port);
+/** awaited_ports_is_stated() - true if the service of @t publishes or exposes @port, or has a route to it. */
 bool awaited_ports_is_stated(const Swarm__V1__AssignedTask *t, uint32_t port);
 
 /** awaited_ports_missing() - a port that @t, with the status @s, must still open; 0 if there is none. These are its
